@@ -19,9 +19,6 @@ const urls = Object.fromEntries(
 );
 const hooks = `const urls = ${JSON.stringify(urls)};
 export const resolve = (specifier, context, next) => next(urls[specifier] ?? specifier, context);`;
-// No test or campaign may go on after a failed assertion, whichever `defaults` its app has. Child processes inherit the variable.
-process.env.MACEKEN_FATAL_ASSERTIONS ??= "1";
-await import("../dist/node/process/fatal-assertions.js");
 // Node asks each hook about each module that is loaded later, on Node 20 in another thread: the library comes first.
 await import("../dist/node/register.js");
 if (Module.registerHooks === undefined) Module.register(`data:text/javascript,${encodeURIComponent(hooks)}`);

@@ -76,12 +76,11 @@ export interface InstalledPair {
   readonly new: Installation;
 }
 
-/** Installs a commit and this tree. The programs of both get the newest `defaults` that the commit knows. */
+/** Installs a commit and this tree. The commit must be 0.9.0 or later. */
 export async function installPair(commit: string): Promise<InstalledPair> {
-  const { hash, tarball, defaults } = await packCommit(commit, (step) => console.error(`${commit}: ${step}`));
-  console.error(`Both versions run with defaults: "${defaults}".`);
+  const { hash, tarball } = await packCommit(commit, (step) => console.error(`${commit}: ${step}`));
   const pair = { hash, old: install(tarball), new: install() };
-  for (const { folder } of [pair.old, pair.new]) replaceDefaults(join(folder, "bench"), defaults);
+  for (const name of copiedFolders) addDefaults(join(pair.old.folder, name));
   return pair;
 }
 
@@ -133,10 +132,11 @@ function npmInstall(folder: string, specs: readonly string[]): void {
   execFileSync("npm", ["install", ...flags, "--loglevel=error", ...specs], { cwd: folder });
 }
 
-function replaceDefaults(folder: string, defaults: string): void {
+/** Without this setting, 0.9.0 would run the programs with fewer safeguards than this tree. Later versions ignore it. */
+function addDefaults(folder: string): void {
   for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
     if (!name.endsWith(".ts")) continue;
     const source = readFileSync(join(folder, name), "utf8");
-    writeFileSync(join(folder, name), source.replace(/defaults: "[\d.]+"/g, `defaults: "${defaults}"`));
+    writeFileSync(join(folder, name), source.replace(/\bapp\(\{(?=\s*version\b)/g, '$& defaults: "0.9",'));
   }
 }

@@ -7,8 +7,6 @@ import { pack, repository } from "../../test/lib/consumer-project.ts";
 export interface PackedCommit {
   readonly hash: string;
   readonly tarball: string;
-  /** The newest value of `defaults` that the commit knows. */
-  readonly defaults: string;
 }
 
 export async function packCommit(
@@ -20,16 +18,13 @@ export async function packCommit(
     (printed) => printed.trim(),
     () => Promise.reject(new Error(`this repository has no commit ${commit}`)),
   );
-  const source = await run(root, "git", "show", `${hash}:src/service/defaults.ts`).catch(() => "");
-  const defaults = /defaultsVersions = \[.*"([\d.]+)"\]/.exec(source)?.[1];
-  if (defaults === undefined) throw new Error(`${commit} has no list of \`defaults\`, so choose a later commit`);
   const folder = join(root, ".maceken-against");
   const tarball = join(folder, `${hash}.tgz`);
   if (!existsSync(tarball)) {
     rmSync(folder, { recursive: true, force: true });
     await build(root, hash, tarball, progress);
   }
-  return { hash, tarball, defaults };
+  return { hash, tarball };
 }
 
 async function build(root: string, hash: string, tarball: string, progress: (what: string) => void): Promise<void> {

@@ -44,7 +44,7 @@ class Chat extends Service<typeof effects> {
   }
 }
 
-const chats = app({ version: 1, defaults: "0.9" })
+const chats = app({ version: 1 })
   .keyed(() => new Chat())
   .outside(effects);
 export type Chats = typeof chats;

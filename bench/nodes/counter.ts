@@ -15,7 +15,7 @@ class Counter extends Service {
 
 const place = process.argv[2]!;
 const node = await startNode({
-  app: app({ version: 1, defaults: "0.9" }).service("counter", () => new Counter()),
+  app: app({ version: 1 }).service("counter", () => new Counter()),
   name: "counter",
   ...(place.startsWith("postgres:") ? { log: place } : { data: place }),
   http: "127.0.0.1:0",

@@ -17,7 +17,7 @@ class Orders extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: "0.9" }).service("orders", () => new Orders());
+const shop = app({ version: 1 }).service("orders", () => new Orders());
 export type LiveShop = typeof shop;
 const node = await startNode({ app: shop, name: "shop", data: process.argv[2]!, http: "127.0.0.1:0" });
 

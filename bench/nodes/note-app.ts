@@ -23,4 +23,4 @@ class Notes extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service("notes", () => new Notes());
+export default app({ version: 1 }).service("notes", () => new Notes());

@@ -25,7 +25,7 @@ class Order extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: "0.9" }).keyed("orders/:id", Order);
+const shop = app({ version: 1 }).keyed("orders/:id", Order);
 const node = await startNode({ app: shop, name: "shop", data: process.argv[2]!, http: "127.0.0.1:0" });
 
 obey({ port: () => node.address.http!.port });

@@ -33,7 +33,7 @@ class Player extends Service {
 }
 
 const [, , name, data, other, port] = process.argv;
-const playing = app({ version: 1, defaults: "0.9" })
+const playing = app({ version: 1 })
   .service("counter", () => new Counter())
   .service("player", () => new Player(ref<Player>(`${other}/player`)));
 const node = await startNode({

@@ -9,7 +9,7 @@ import { hopsSinceReset, Pong, rally, resetHops } from "../lib/pong.ts";
 const [, , name, data, other, port, wire] = process.argv;
 const address = port === "-" ? null : `127.0.0.1:${port}`;
 const node = await startNode({
-  app: app({ version: 1, defaults: "0.9" }).service("pong", () => new Pong(ref<Pong>(`${other}/pong`))),
+  app: app({ version: 1 }).service("pong", () => new Pong(ref<Pong>(`${other}/pong`))),
   name: name!,
   data: data!,
   listen: "127.0.0.1:0",

@@ -81,7 +81,7 @@ function framesIn(bytes: Uint8Array): Uint8Array[] {
 function start(name: string, other: string): Promise<Kernel> {
   const kernel = new Kernel({
     name,
-    app: app({ version: 1, defaults: "0.9" }).service(
+    app: app({ version: 1 }).service(
       "player",
       () => new Player(ref<Player>(`${other}/player`)),
     ) as unknown as AppDefinition,

@@ -101,7 +101,7 @@ class Shop extends Service {
 
 const { workflow, hasHistory, awakeMemory } = JSON.parse(process.argv[3]!) as WorkflowSettings;
 const history = hasHistory ? ({ history: "30 d" } as const) : {};
-const base = app({ version: 1, defaults: "0.9" });
+const base = app({ version: 1 });
 const empty = base.keyed("orders/:id", EmptyOrder, history).outside(emptyEffects);
 const realistic = base.keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order, history).outside(orderEffects);
 const options = { name: "shop", data: process.argv[2]!, http: "127.0.0.1:0", awakeMemoryBytes: awakeMemory };

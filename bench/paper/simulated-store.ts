@@ -10,7 +10,7 @@ export async function simulatedRequests(plan: RequestPlan): Promise<Answered[]> 
   const { nodes, durationMs, values, downMs, hasKen } = plan;
   const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
   const founders = foundersOf(names);
-  const store = app({ version: 1, defaults: "0.9" })
+  const store = app({ version: 1 })
     .service("overlay", () => new Chord({ founders, goneAfterMs: 10 * downMs }))
     .service("store", ({ overlay }) => new Dht(overlay, { partitions: 4 * nodes }));
   const at = (place: number) => call<Dht>(`${names[place % nodes]!}/store`);

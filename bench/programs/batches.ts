@@ -84,6 +84,4 @@ export class Batch extends Service {
   }
 }
 
-export const batchesApp = app({ version: 1, defaults: "0.9" })
-  .keyed("batches/:batch", Batch)
-  .keyed("batches/:batch/stores/:id", Store);
+export const batchesApp = app({ version: 1 }).keyed("batches/:batch", Batch).keyed("batches/:batch/stores/:id", Store);

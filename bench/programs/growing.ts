@@ -139,7 +139,7 @@ export class Holder extends Service {
   }
 }
 
-export const growingApp = app({ version: 1, defaults: "0.9" })
+export const growingApp = app({ version: 1 })
   .service("one", () => new Holder())
   .service("other", () => new Holder())
   .keyed(() => new Holder());

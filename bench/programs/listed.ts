@@ -69,5 +69,5 @@ export function titleOf(n: number): string {
 }
 
 export function deskApp(sleep: boolean) {
-  return app({ version: 1, defaults: "0.9" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket, { sleep });
+  return app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket, { sleep });
 }

@@ -70,6 +70,6 @@ export class Reports extends Service {
   }
 }
 
-export const shop = app({ version: 1, defaults: "0.9" })
+export const shop = app({ version: 1 })
   .service("reports", () => new Reports())
   .keyed("orders/:id", Order);

@@ -71,9 +71,7 @@ class Tenant extends Service {
   }
 }
 
-const archive = app({ version: 1, defaults: "0.9" })
-  .keyed("tenants/:tenant", Tenant)
-  .keyed("tenants/:tenant/docs/:id", StoredDoc);
+const archive = app({ version: 1 }).keyed("tenants/:tenant", Tenant).keyed("tenants/:tenant/docs/:id", StoredDoc);
 const node = await startNode({ app: archive, name: "archive", data, awakeMemoryBytes, slowTurnMs: 0 });
 const tenant = node.client("tenants")("acme");
 await tenant.open();

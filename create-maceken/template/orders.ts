@@ -32,6 +32,6 @@ export class Customer extends Service {
 }
 
 // "hold": after a bug, calls wait until you deploy a fix and retry them.
-export default app({ version: 1, defaults: "0.9", failure: "hold" })
+export default app({ version: 1, failure: "hold" })
   .keyed("customers/:customer", Customer, { history: "30 d" })
   .keyed("customers/:customer/orders/:id", Order, { history: "30 d" });

@@ -17,5 +17,5 @@ export class Stock extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9", failure: "hold" })
+export default app({ version: 1, failure: "hold" })
   .service("stock", () => new Stock());

@@ -52,7 +52,7 @@ export class Site extends Service {
 }
 
 // Conduit has no tenants. With `parts: false`, any key may call any other, and a list can be unique among all users.
-export default app({ version: 1, defaults: "0.9", parts: false })
+export default app({ version: 1, parts: false })
   .keyed("users/:user", User)
   .keyed("articles/:article", Article)
   .keyed("articles/:article/comments/:id", Comment)

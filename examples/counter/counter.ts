@@ -10,4 +10,4 @@ export class Counter extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service("counter", () => new Counter());
+export default app({ version: 1 }).service("counter", () => new Counter());

@@ -11,6 +11,6 @@ export class Visits extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .service("visits", () => new Visits())
   .http({ basePath: "/api" }); // for frameworks that do not take it off

@@ -4,7 +4,7 @@ import { Coordinator } from "./coordinator.ts";
 import type { Worker } from "./worker.ts";
 
 export const coordinatorApp = (workers: number) =>
-  app({ version: 1, defaults: "0.9" }).service(
+  app({ version: 1 }).service(
     "coordinator",
     () => new Coordinator(Array.from({ length: workers }, (_, i) => ref<Worker>(`worker-${i}/worker`))),
   );

@@ -2,6 +2,6 @@
 import { app } from "maceken";
 import { effects, Worker } from "./worker.ts";
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .service("worker", () => new Worker())
   .outside(effects);

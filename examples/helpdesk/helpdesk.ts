@@ -180,7 +180,7 @@ export class Ticket extends Service {
 
 export type TicketRow = Pick<Ticket, "id" | "title" | "priority" | "status" | "openedAt" | "minutes">;
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket)
   .outside(effects)

@@ -37,7 +37,7 @@ export function deskWorld(Kind: new () => Desk): WorldDefinition {
   const each = (name: string, test: (slip: Slip, at: number, all: Slip[]) => boolean) =>
     always(name, (view) => view.service<Desk>("desk/desk")!.slips.every(test));
   return world({
-    nodes: { desk: app({ version: 1, defaults: "0.9" }).service("desk", () => new Kind()) },
+    nodes: { desk: app({ version: 1 }).service("desk", () => new Kind()) },
     clients: { ann: [desk.issue(), desk.issue()] },
     properties: [
       each("no number is used twice", ({ number }, at, all) => all.findIndex((slip) => slip.number === number) === at),

@@ -80,8 +80,8 @@ export function hallWorld(Kind: new () => Hall): WorldDefinition {
   const charged = (view: WorldView) => view.service<Bank>("bank/bank")!.charged;
   return world({
     nodes: {
-      hall: app({ version: 1, defaults: "0.9" }).service("hall", () => new Kind()),
-      bank: app({ version: 1, defaults: "0.9" }).service("bank", () => new Bank()),
+      hall: app({ version: 1 }).service("hall", () => new Kind()),
+      bank: app({ version: 1 }).service("bank", () => new Bank()),
     },
     clients: {
       ann: [there.hold("ann"), there.pay("ann")],

@@ -66,13 +66,13 @@ export function lockWorld(changed: {
   Worker?: new () => Worker;
 }): WorldDefinition {
   const kinds = { Lock, Counter, Worker, ...changed };
-  const worker = app({ version: 1, defaults: "0.9" }).service("worker", () => new kinds.Worker());
+  const worker = app({ version: 1 }).service("worker", () => new kinds.Worker());
   const amounts = { a: 1, b: 2 };
   const clients = Object.entries(amounts);
   return world({
     nodes: {
-      locks: app({ version: 1, defaults: "0.9" }).keyed(() => new kinds.Lock()),
-      store: app({ version: 1, defaults: "0.9" }).service("counter", () => new kinds.Counter()),
+      locks: app({ version: 1 }).keyed(() => new kinds.Lock()),
+      store: app({ version: 1 }).service("counter", () => new kinds.Counter()),
       a: worker,
       b: worker,
     },

@@ -45,8 +45,8 @@ export function pricesWorld(changed: { Catalogue?: new () => Catalogue; Cache?: 
   const [catalogue, cache] = [call<Catalogue>("main/catalogue"), call<Cache>("edge/cache")];
   return world({
     nodes: {
-      main: app({ version: 1, defaults: "0.9" }).service("catalogue", () => new kinds.Catalogue()),
-      edge: app({ version: 1, defaults: "0.9" }).service("cache", () => new kinds.Cache()),
+      main: app({ version: 1 }).service("catalogue", () => new kinds.Catalogue()),
+      edge: app({ version: 1 }).service("cache", () => new kinds.Cache()),
     },
     clients: {
       ann: [catalogue.set("jam", 3), cache.get("jam")],

@@ -38,7 +38,7 @@ export function shopWorld(Kind: new () => Shop): WorldDefinition {
   const declined = { ok: false, error: new Rejection("declined") } as const;
   return world({
     nodes: {
-      shop: app({ version: 1, defaults: "0.9" })
+      shop: app({ version: 1 })
         .service("shop", () => new Kind())
         .outside(effects),
     },

@@ -44,8 +44,8 @@ export function tillWorld(Kind: new () => Till): WorldDefinition {
   const money = (view: WorldView) => till(view).takings + view.service<Office>("office/office")!.total;
   return world({
     nodes: {
-      shop: app({ version: 1, defaults: "0.9" }).service("till", () => new Kind()),
-      office: app({ version: 1, defaults: "0.9" }).service("office", () => new Office()),
+      shop: app({ version: 1 }).service("till", () => new Kind()),
+      office: app({ version: 1 }).service("office", () => new Office()),
     },
     clients: { ann: [there.sell(10), there.sell(10)] },
     properties: [

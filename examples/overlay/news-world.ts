@@ -28,7 +28,7 @@ class Reader extends Service implements GroupMember {
 }
 
 export function newsWorld(Kind: typeof Rendezvous = Rendezvous) {
-  const node = app({ version: 1, defaults: "0.9" })
+  const node = app({ version: 1 })
     .service("overlay", () => new Kind(["ann"]))
     .service("scribe", ({ overlay }) => new Scribe({ overlay, periodMs: Infinity }))
     .service("reader", ({ scribe }) => new Reader(scribe));

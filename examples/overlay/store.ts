@@ -3,6 +3,6 @@ import { app } from "maceken";
 import { Dht } from "maceken/services";
 import { Rendezvous } from "./rendezvous.ts";
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .service("overlay", () => new Rendezvous(["ann", "ben", "cem"])) // the one line that says which overlay
   .service("table", ({ overlay }) => new Dht(overlay));

@@ -47,4 +47,4 @@ export class Numbers extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service("numbers", () => new Numbers());
+export default app({ version: 1 }).service("numbers", () => new Numbers());

@@ -33,6 +33,6 @@ export class Orders extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .service("orders", () => new Orders())
   .outside(effects);

@@ -1,10 +1,9 @@
-/** `npm run reference`: writes the pages of docs/reference/, the table of defaults in the guide, and the code of docs/product.md. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+/** `npm run reference`: writes the pages of docs/reference/ and the code of docs/product.md. */
+import { mkdirSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
 import { referencePages } from "./pages.ts";
 import { productPage, productPageFile } from "./product-page.ts";
-import { olderProgramsPage, withDefaultsTable } from "./defaults-table.ts";
 
 campaignOptions({
   command: "npm run reference",
@@ -17,6 +16,4 @@ const folder = fileURLToPath(new URL("../../docs/reference/", import.meta.url));
 mkdirSync(folder, { recursive: true });
 for (const [name, text] of await referencePages()) writeFileSync(`${folder}${name}`, text);
 
-const guide = new URL(`../../${olderProgramsPage}`, import.meta.url);
-writeFileSync(guide, withDefaultsTable(readFileSync(guide, "utf8")));
 writeFileSync(productPageFile, productPage());

@@ -44,7 +44,6 @@ export class Archiving {
   #ended: Promise<void> = Promise.resolve();
   #isInTrouble = false;
   #hasNotedVersions = false;
-  #runsPreloads = false;
 
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
@@ -113,7 +112,6 @@ export class Archiving {
     this.#node = { name, incarnation, grownAfterTurn, directory, also: this.#also };
     this.#listed = () => kernel.state.sorted?.files;
     this.#takeSnapshot = takeSnapshot;
-    this.#runsPreloads = !kernel.options.app.defaults.isolatesThreads;
     this.#start();
   }
 
@@ -132,7 +130,6 @@ export class Archiving {
         directory: data.directory,
         workerData: data,
         onFailed: (why) => this.#onThreadFailed(why),
-        onFailedWithPreloads: this.#runsPreloads ? () => this.#startWithoutPreloads() : undefined,
       });
     } catch (error) {
       return this.#onThreadFailed(messageOf(error));
@@ -160,11 +157,6 @@ export class Archiving {
         this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
     });
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
-  }
-
-  #startWithoutPreloads(): void {
-    this.#runsPreloads = false;
-    this.#start();
   }
 
   /** The node notes a missing thread, so this writes no note. */

@@ -6,9 +6,9 @@
  * | a certain place | continues there |
  * | no certain place | continues at the await with its key, if there is one, with a note |
  * | that the place is wrong | is refused. If it is *exempt*, it is treated as in the row above |
- * | that a step has moved and changed | is refused if the app's `defaults` say so, and otherwise continues with a note |
+ * | that a step has moved and changed | is refused |
  *
- * The last row refuses only calls that 0.7.0 or later has stored, and none in a rollback.
+ * The last row refuses only calls that 0.7.0 or later has stored, and none in a rollback. The others continue with a note.
  * A call is exempt if a release before 0.6.0 has stored it, or during a rollback: these starts have always succeeded.
  * A `StandInRecord` represents a stored class that the program no longer has, and its *notes* describe the awaits.
  */
@@ -52,13 +52,6 @@ const rolledBack = new WeakSet<StandInRecord>();
 /** Exempts the frames of a class, because its code has been rolled back. */
 export function exemptFrames(record: StandInRecord): void {
   rolledBack.add(record);
-}
-
-const strictRecords = new WeakSet<StandInRecord>();
-
-/** Lets the frames of a class be refused if a step has moved and changed. */
-export function refuseChangedSteps(record: StandInRecord): void {
-  strictRecords.add(record);
 }
 
 export function findSameSite(frame: CallFrame): SiteVerdict {
@@ -124,7 +117,7 @@ class StoredFunction {
   }
 
   get isStrict(): boolean {
-    return strictRecords.has(this.#record) && this.stored.flow?.actions !== undefined && !this.isRolledBack;
+    return this.stored.flow?.actions !== undefined && !this.isRolledBack;
   }
 
   verdictFor({ $at, $this }: CallFrame): SiteVerdict {

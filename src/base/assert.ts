@@ -9,9 +9,6 @@ export interface AssertionWatcher {
 
 let watcher: AssertionWatcher | undefined;
 
-/** With `areAlwaysFatal`, a failure inside a turn also ends a node whose `defaults` would let it go on. */
-export const assertionPolicy = { areAlwaysFatal: false };
-
 export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
 

@@ -62,18 +62,6 @@ export class MaceKenError extends Error {
 
 recogniseCopies(MaceKenError, "MaceKenError", "code");
 
-const blamedOnApp = new WeakSet<MaceKenError>();
-
-/** If `isBlamed`, a command that ends with this error has the exit code of a faulty app, whatever the error's code. */
-export function blameApp(error: MaceKenError, isBlamed: boolean): MaceKenError {
-  if (isBlamed) blamedOnApp.add(error);
-  return error;
-}
-
-export function isAppBlamed(error: MaceKenError): boolean {
-  return blamedOnApp.has(error);
-}
-
 /**
  * Describes anything that was thrown. Programs throw all kinds of values, and an error that came over the network may
  * have any value as its message. Includes the causes of an error and the errors that it joins. At most 4,000

@@ -24,7 +24,7 @@ export function copiedArguments({ service, params, method }: Message, args: read
 const withoutTrailing = (args: readonly unknown[]): unknown[] =>
   args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
 
-/** Adds the positions of the other skipped arguments. An app with `defaults` gets undefined there instead of null. */
+/** Adds the positions of the other skipped arguments. The handler gets undefined there instead of null. */
 export function withSkippedOf(message: Message, args: readonly unknown[]): Message {
   const skipped = withoutTrailing(args).flatMap((each, at) => (each === undefined ? at : []));
   return skipped.length > 0 ? { ...message, skipped } : message;

@@ -35,7 +35,7 @@ const onLogin = new WeakMap<object, () => void>();
  * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
  * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError; its code is
  * MK_ARGUMENTS_INVALID if JSON would lose the data of an argument, such as a Map or NaN. A skipped argument gets the default of its
- * parameter; in an app without `defaults` it arrives as null.
+ * parameter.
  *
  * Without `C`, `live` on another message fails only when it runs. `client("/api/orders")` of `maceken` can be bundled for a page too: it
  * carries every value, adds 18 KB, and has no live answers.

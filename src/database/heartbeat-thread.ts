@@ -185,34 +185,21 @@ type ThreadMessage =
   | "taken over"
   | "set back";
 
-/**
- * Whether the thread runs the program's preloaded modules. A command does not know the app's `defaults`, so its thread gets them only
- * if it cannot connect without them.
- */
-export type PreloadUse = "yes" | "no" | "ifNeeded";
-
 export class HeartbeatThread {
   /** Whether heartbeats can begin at once. */
   isConnected = false;
   isStopped = false;
   readonly #url: LogUrl;
-  readonly #data: object;
-  #thread: DatabaseThread;
+  readonly #thread: DatabaseThread;
   /** The primary, as it was last told to the thread. */
   #server: string;
-  #mayNeedPreloads: boolean;
   #events: HeartbeatEvents | undefined;
   #epoch: number | undefined;
   #isPolling = false;
   #silentUntilMs = 0;
 
   /** Connects, and waits for `begin`. A thread takes long to start on a busy machine, so this may be done before the claim. */
-  constructor(
-    url: LogUrl,
-    { node, owner, server }: Pick<Claimed, "node" | "owner" | "server">,
-    leaseMs: number,
-    preloads: PreloadUse = "no",
-  ) {
+  constructor(url: LogUrl, { node, owner, server }: Pick<Claimed, "node" | "owner" | "server">, leaseMs: number) {
     this.#url = url;
     this.#server = server;
     const beat = `UPDATE maceken_nodes SET beat = beat + 1, lease_ms = ${leaseMs} WHERE node = $1 AND owner = $2 RETURNING ${isCareful(url.needsReplica)} AS is_careful`;
@@ -224,32 +211,9 @@ export class HeartbeatThread {
       setUpBeats: `${setUp("maceken beat")}; ${brief}`,
       setUpNotes: `${setUp("maceken running")}; ${brief}; SET synchronous_commit = off`,
     };
-    this.#data = { ...data, ...settings, findProcess, poolerRounds };
-    this.#mayNeedPreloads = preloads === "ifNeeded" && url.ports.hasPreloads?.() === true;
-    this.#thread = this.#start(preloads === "yes");
-  }
-
-  #start(runsPreloads: boolean): DatabaseThread {
     const onFailed = (why: string): void => this.#died(new Error(`the heartbeat thread cannot run: ${why}`));
-    const onFailedWithPreloads = runsPreloads ? (): void => this.#restart(false) : undefined;
-    const data = { ...this.#data, server: this.#server };
-    const thread = this.#url.ports.thread(program, data, onFailed, onFailedWithPreloads);
-    thread.on("message", (message) => {
-      if (thread === this.#thread) this.#onMessage(message as ThreadMessage);
-    });
-    return thread;
-  }
-
-  /** The new thread gets the epoch when it has connected. */
-  #restart(runsPreloads: boolean): void {
-    void this.#thread.terminate();
-    this.isConnected = false;
-    this.#mayNeedPreloads = false;
-    try {
-      this.#thread = this.#start(runsPreloads);
-    } catch (error) {
-      this.#died(error);
-    }
+    this.#thread = url.ports.thread(program, { ...data, ...settings, findProcess, poolerRounds, server }, onFailed);
+    this.#thread.on("message", (message) => this.#onMessage(message as ThreadMessage));
   }
 
   #usePrimary(server: string): void {
@@ -297,14 +261,12 @@ export class HeartbeatThread {
     if (this.isStopped) return;
     if (message === "connected") {
       this.isConnected = true;
-      this.#mayNeedPreloads = false;
       if (this.#epoch !== undefined) this.#thread.postMessage(this.#epoch);
       this.#events?.placed?.(undefined);
     } else if (message === "commanded") this.#events?.commanded?.();
     else if (typeof message === "string") this.#events?.shutOut(message);
     else if ("trouble" in message) {
       this.#events?.failing(message.trouble);
-      if (this.#mayNeedPreloads) this.#restart(true);
       this.#findPrimary();
     } else if ("asked" in message) this.#events?.asked(message.asked, message.at);
     else if ("placed" in message) this.#events?.placed?.(message.placed);

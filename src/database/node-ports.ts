@@ -4,7 +4,6 @@ import { performance } from "node:perf_hooks";
 import type * as Pg from "pg";
 import { clearTimeout, delay, setTimeout, sharedClockNs, wallMs } from "../base/timers-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
-import { hasPreloads } from "../system/preloads.ts";
 import { endThread, startThread } from "../system/threads.ts";
 import { pathOfPg } from "./path-of-pg.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
@@ -32,10 +31,9 @@ export const nodePorts: DatabasePorts = {
     client.connectionParameters.query_timeout = false;
     return client;
   },
-  hasPreloads,
-  thread(program, data, onFailed, onFailedWithPreloads) {
+  thread(program, data, onFailed) {
     const workerData = { ...data, path: pathOfPg() };
-    const thread = startThread(program, { name: "heartbeat", workerData, onFailed, onFailedWithPreloads });
+    const thread = startThread(program, { name: "heartbeat", workerData, onFailed });
     return {
       postMessage: (message) => thread.postMessage(message),
       on: (event, listener) => thread.on(event, listener),

@@ -11,7 +11,7 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { isSortedFile } from "../log/disk/file-names.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
-import { HeartbeatThread, type PreloadUse, RunningNote } from "./heartbeat-thread.ts";
+import { HeartbeatThread, RunningNote } from "./heartbeat-thread.ts";
 import {
   acceptLoss,
   type Claimed,
@@ -93,7 +93,6 @@ interface OwnerState {
 export class OwnedLog implements Ownership {
   readonly found: FoundDatabase;
   readonly #onNote: (note: Note) => void;
-  readonly #preloads: PreloadUse;
   #own: OwnerState | undefined;
   /** A heartbeat thread that was started before the claim. */
   #heartbeats: HeartbeatThread | undefined;
@@ -138,9 +137,8 @@ export class OwnedLog implements Ownership {
   }
 
   /** The log does not belong to this process until `own` is called. */
-  constructor(found: FoundDatabase, onNote: (note: Note) => void, preloads: PreloadUse = "ifNeeded") {
+  constructor(found: FoundDatabase, onNote: (note: Note) => void) {
     this.found = found;
-    this.#preloads = preloads;
     this.#onNote = onNote;
   }
 
@@ -151,7 +149,7 @@ export class OwnedLog implements Ownership {
   prepare(owner: string, server: string): boolean {
     const { url, node } = this.found;
     if (this.#heartbeats?.isStopped !== false)
-      this.#heartbeats = new HeartbeatThread(url, { node, owner, server }, leaseMs, this.#preloads);
+      this.#heartbeats = new HeartbeatThread(url, { node, owner, server }, leaseMs);
     return this.#heartbeats.isConnected;
   }
 
@@ -173,9 +171,7 @@ export class OwnedLog implements Ownership {
     const found = this.found;
     const { node, url } = found;
     const heartbeats =
-      this.#heartbeats?.isStopped === false
-        ? this.#heartbeats
-        : new HeartbeatThread(url, claimed, leaseMs, this.#preloads);
+      this.#heartbeats?.isStopped === false ? this.#heartbeats : new HeartbeatThread(url, claimed, leaseMs);
     this.#heartbeats = undefined;
     // The heartbeats begin now, because writing many files may take longer than a lease.
     const lease = new Lease(

@@ -18,15 +18,8 @@ export interface DatabasePorts {
   delay(delayMs: number): Promise<void>;
   /** Errors: MK_PACKAGE_MISSING. */
   client(config: Pg.ClientConfig): DatabaseClient;
-  /** Runs the text of a CommonJS module in a thread. system/threads.ts explains the callbacks. Errors: MK_PACKAGE_MISSING. */
-  thread(
-    program: string,
-    data: object,
-    onFailed: (why: string) => void,
-    onFailedWithPreloads?: () => void,
-  ): DatabaseThread;
-  /** Whether the process has preloaded modules that a thread can run. Default: no. */
-  hasPreloads?(): boolean;
+  /** Runs the text of a CommonJS module in a thread. system/threads.ts explains `onFailed`. Errors: MK_PACKAGE_MISSING. */
+  thread(program: string, data: object, onFailed: (why: string) => void): DatabaseThread;
   /** The disk that has the working directory. */
   readonly disk: Disk;
   /** Removes everything in the working directory but locks. With `keepsSorted`, sorted files may stay too. */

@@ -67,9 +67,8 @@ export class ListGroup implements Group<unknown, unknown> {
   }
 
   pages(options?: Bounds<unknown> & { readonly fixedEnd?: boolean | undefined }): AsyncIterable<unknown[]> {
-    const { fixedEnd, ...bounds } = options ?? {};
-    const hasFixedEnd = Boolean(fixedEnd ?? activeTurn("a list").keys?.defaults.fixedEnd);
-    const range: LoopRange = { ...rangeOf(this.list, bounds), ...(hasFixedEnd && { fixedEnd: true }) };
+    const { fixedEnd = true, ...bounds } = options ?? {};
+    const range: LoopRange = { ...rangeOf(this.list, bounds), ...(fixedEnd && { fixedEnd: true }) };
     return new ListPages(this, range) as unknown as AsyncIterable<unknown[]>;
   }
 }

@@ -156,11 +156,10 @@ export class KeptNode<S> {
     const hosted = this.#host === undefined ? options : { ...options, [hostKey]: this.#host };
     try {
       const node = await startOnce(hosted, this.#earlier);
-      const { httpLimits, kernel, onNote } = nodeInternals(node).options;
+      const { httpLimits, onNote } = nodeInternals(node).options;
       // If `serverReady` rejects, the process ends like one whose setup has thrown.
       void this.#host?.server.serveSoon({
         keepAliveMs: httpLimits.keepAliveMs,
-        defaults: kernel.app.defaults,
         ready: options.serverReady,
         onNote,
       });

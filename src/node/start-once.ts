@@ -7,7 +7,7 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { StartAgain } from "./handover/new-process.ts";
 import { start } from "./node.ts";
 import { checkedOptions } from "./running/checked-options.ts";
-import { reportUnusedServer } from "./running/hosting.ts";
+import { refuseUnusedServer } from "./running/hosting.ts";
 import { withoutLineEnds } from "./running/line-ends.ts";
 import type { GivenNodeOptions } from "./running/node-options.ts";
 import { CleanupStack } from "./running/cleanup-stack.ts";
@@ -33,8 +33,7 @@ export async function startOnce<S>(
   try {
     await enterEmptyContext(() => loadRetired(app));
     const checked = checkedOptions(withoutLineEnds(options), app);
-    if (checked.http.services !== undefined && checked.host === undefined)
-      reportUnusedServer(options.server, app.defaults.refusesWrongServer, checked.onNote);
+    if (checked.http.services !== undefined && checked.host === undefined) refuseUnusedServer(options.server);
     return await enterEmptyContext(() => start(checked, opened, earlier));
   } catch (error) {
     await enterEmptyContext(() => opened.close());

@@ -11,7 +11,15 @@ import type { DatabaseEffects, StoredMessage } from "../library/database/databas
 import { findChangedNumber } from "../node/http/json-arguments.ts";
 import { effect, hookEffect } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
-import { borrow, commitDurably, judge, outage, surviveLostConnections, type PostgresPool } from "./pool.ts";
+import {
+  borrow,
+  commitDurably,
+  defaultTries,
+  judge,
+  outage,
+  surviveLostConnections,
+  type PostgresPool,
+} from "./pool.ts";
 
 export const messagesTable = `CREATE TABLE maceken_messages (
   node text NOT NULL,
@@ -83,7 +91,7 @@ export function postgresMessages<Read = never>(
     }
   };
   // A try lasts for as long as the table is empty.
-  return { readMessages: hookEffect(effect(read, { timeoutMs: Infinity }), { judge }) };
+  return { readMessages: hookEffect(effect(read, { timeoutMs: Infinity, tries: defaultTries }), { judge }) };
 }
 
 type Row = Omit<StoredMessage, "args"> & { readonly args: string };

@@ -147,3 +147,6 @@ export function judge(error: unknown): "outage" | "final" | undefined {
     return error.code === "MK_DATABASE_UNAVAILABLE" || error.code === "MK_DATABASE_TABLE" ? "outage" : undefined;
   return /^(?:22|23|42)/.test(sqlStateOf(error)) ? "final" : undefined;
 }
+
+/** Few tries are enough, because those during an outage do not count. */
+export const defaultTries = 5;

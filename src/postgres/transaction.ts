@@ -17,6 +17,7 @@ import type { EffectContext } from "../service/turn-context.ts";
 import {
   borrow,
   commitDurably,
+  defaultTries,
   judge,
   outage,
   sqlStateOf,
@@ -153,7 +154,8 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       giveBack(false);
     }
   };
-  return hookEffect(withFunction(effect(run, options), work), {
+  const tries = options?.tries ?? defaultTries;
+  return hookEffect(withFunction(effect(run, { ...options, tries }), work), {
     judge,
     forget: (name, key) => {
       old.push(keyLiteral(name, key));

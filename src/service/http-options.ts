@@ -62,7 +62,7 @@ export interface HttpOptions<U> {
   /**
    * Returns the user who sends the request: a name, or an object with an `id`. Handlers get it as `this.turn.sender.user`. A request without a user
    * (undefined) is refused with 401, and a Response is sent as it is. Called before the body is read, so `request` has none. `asked` says which message
-   * will run. In an app without `defaults`, a function with only one required parameter gets only the request.
+   * will run.
    *
    * If it throws, the caller gets 500, and the reason is noted for the operator only. If the error is that of a call which a node
    * has refused for the moment, such as MK_HELD_BACK, the caller gets 503. Idempotency keys belong to the user: if you add
@@ -87,8 +87,7 @@ export interface HttpOptions<U> {
   /**
    * True gives each message exactly one URL, so that a rule for a path in a proxy or a framework cannot be bypassed. That URL is the base path, the
    * declared path of the kind, and the message, with each segment as `encodeURIComponent` writes it. Other spellings get MK_HTTP_NOT_FOUND, and the
-   * keys `.` and `..` have no URL. The browser client learns the declared path from its first refusal, or from its option `paths`. Default: true, and false without
-   * `defaults`.
+   * keys `.` and `..` have no URL. The browser client learns the declared path from its first refusal, or from its option `paths`. Default: true.
    * @example
    * app({ version: 1 }).http({ exactPaths: true });
    */
@@ -107,18 +106,6 @@ export interface HttpOptions<U> {
    * For a typed client, run `openapi-typescript` on the document, and use `createClient<paths, "application/json">` of `openapi-fetch`.
    */
   readonly openapi?: boolean | OpenApiOptions | undefined;
-}
-
-/**
- * The options with an `authenticate` whose further parameters are optional, and its own. The generic twin of the signature keeps TypeScript
- * from using this type as the context of an inline function, whose parameters would otherwise lose their types.
- * @group Supporting types
- */
-export interface EarlierHttpOptions<U> extends Omit<HttpOptions<U>, "authenticate"> {
-  /** Like `authenticate` of `HttpOptions`, but its optional second parameter is the program's own. */
-  authenticate(request: PlatformRequest): Caller<U> | Promise<Caller<U>>;
-  /** The generic twin of that signature. */
-  authenticate<_>(request: PlatformRequest): Caller<U> | Promise<Caller<U>>;
 }
 
 /**

@@ -15,7 +15,6 @@ import {
 } from "../base/service-key.ts";
 import { definitionOfList, type ListDefinition } from "./list.ts";
 import type { ServiceClass } from "./messages.ts";
-import { type Defaults, firstDefaults } from "./defaults.ts";
 import { validateEntries } from "./message-table.ts";
 import { type DurationLike, durationRemedy, isTemporalDuration, millisecondsOf } from "../base/duration.ts";
 
@@ -34,20 +33,18 @@ export interface KindOptions {
   readonly was?: string | readonly string[] | undefined;
   /** This is the kind that `keyed(make)` had. Its keys keep their stored names, their addresses, and the route `/KEY/method`. */
   readonly wasUnnamed?: true | undefined;
-  /** Whether idle keys move to disk when memory gets short. Default: true, and false with `wasUnnamed` in an app without `defaults`. */
+  /** Whether idle keys move to disk when memory gets short. Default: true. */
   readonly sleep?: boolean | undefined;
   /**
    * For a kind below an owner: a key is created only while its owner exists. Otherwise the message fails with MK_NO_SUCH_KEY (404), and no code
-   * runs. So a late request cannot leave a key below an erased owner. Keys that exist already are not affected. Default: true, and false without
-   * `defaults`.
+   * runs. So a late request cannot leave a key below an erased owner. Keys that exist already are not affected. Default: true.
    */
   readonly needsOwner?: boolean | undefined;
   /**
    * Records what happens to each key, for `maceken history`. A history is deleted once its last entry is older than this
    * duration, or `keep`, and its key has no waiting work. `hide` names messages, effects, parameters and properties, or
    * paths such as `card.number`, whose values appear as "[hidden]", also in older entries. The usual names of credentials,
-   * such as `password`, `token` or `apiKey`, are hidden unless `show` names them. Releases before 0.8.0 cannot open data
-   * with histories.
+   * such as `password`, `token` or `apiKey`, are hidden unless `show` names them.
    */
   readonly history?:
     | DurationLike
@@ -141,7 +138,7 @@ export class Kinds {
   }
 
   /** Returns these kinds and one more. Errors: MK_SERVICE_INVALID. */
-  with(path: string, type: unknown, options: KindOptions = {}, defaults: Defaults = firstDefaults): Kinds {
+  with(path: string, type: unknown, options: KindOptions = {}): Kinds {
     const [, first, firstParam, second, secondParam] = pathPattern.exec(path) ?? [];
     if (first === undefined || firstParam === undefined)
       throw invalid(path, "is not a path", 'Write "orgs/:org", or below an owner "orgs/:org/tickets/:id".');
@@ -158,8 +155,8 @@ export class Kinds {
     if (firstParam === secondParam) throw invalid(path, `has two parameters that are called ${firstParam}`);
     if (typeof type !== "function" || type.prototype === undefined)
       throw invalid(path, "was not given a class", `Pass the class itself, as in keyed("${path}", Order).`);
-    validateEntries(type, defaults);
-    const settings = readOptions(path, options, defaults, owner !== undefined);
+    validateEntries(type);
+    const settings = readOptions(path, options, owner !== undefined);
     if (settings.needsOwner && owner === undefined)
       throw invalid(path, "has `needsOwner`, but no owner", needsOwnerRemedy);
     if (settings.wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
@@ -388,17 +385,9 @@ function plainPathOf(kind: KindDefinition): PlainPath {
 function readOptions(
   path: string,
   options: KindOptions,
-  defaults: Defaults,
   hasOwner: boolean,
 ): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner" | "history" | "given"> {
-  const {
-    wasUnnamed,
-    sleep = wasUnnamed !== true || defaults.unnamedKeysSleep,
-    needsOwner = hasOwner && defaults.needsOwner,
-    history,
-    was: _,
-    ...others
-  } = options;
+  const { wasUnnamed, sleep = true, needsOwner = hasOwner, history, was: _, ...others } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
   if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");

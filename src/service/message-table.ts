@@ -4,7 +4,6 @@ import type { MessageEntry, ServiceClass } from "./messages.ts";
 import { refusedOrigin, unknownMethod, unknownService } from "./refusal-texts.ts";
 import { classOfService } from "./service-class.ts";
 import type { Sender } from "./turn-context.ts";
-import type { Defaults } from "./defaults.ts";
 import { aBoolean, type OptionTypes, type OptionType, screenOptions } from "./foreign-options.ts";
 
 const plainEntry: MessageEntry = {};
@@ -100,9 +99,9 @@ const entryTypes: OptionTypes<MessageEntry> = {
 /** The classes whose entries are valid. Each new key asks for its class. */
 const validated = new WeakSet<ServiceClass>();
 
-/** Errors: MK_SERVICE_INVALID for an unknown option in `messages`, if the app refuses those. */
-export function validateEntries(type: ServiceClass, defaults: Defaults): void {
-  if (!defaults.refusesUnknownOptions || validated.has(type)) return;
+/** Errors: MK_SERVICE_INVALID for an unknown option in `messages`. */
+export function validateEntries(type: ServiceClass): void {
+  if (validated.has(type)) return;
   for (const [method, entry] of Object.entries(type.messages ?? {}))
     screenOptions(`the message ${type.name}.${method}`, entry, entryTypes, "MK_SERVICE_INVALID");
   validated.add(type);

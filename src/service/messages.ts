@@ -145,7 +145,7 @@ interface Entry<T, A extends readonly unknown[], F> {
   readonly failure?: FailureRule | undefined;
   /**
    * True for a message that only reads: if its handler changes something, sends a message or waits, it throws MK_READ_ONLY. Over HTTP, such a message can
-   * be sent with GET. In an app with `defaults`, its answer is not stored, so a request that is repeated with its idempotency key reads again.
+   * be sent with GET. Its answer is not stored, so a request that is repeated with its idempotency key reads again.
    */
   readonly readOnly?: true | undefined;
   /**

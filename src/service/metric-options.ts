@@ -18,32 +18,6 @@ export interface MetricCounts {
 
 export type Metrics<S> = Readonly<Record<string, (services: S, counts: MetricCounts) => MetricValue>>;
 
-/**
- * A metric from before 0.5.0 may have a parameter of its own, as in `(services, unit = 100) => …`. TypeScript gives `unit` the type of its
- * default only if the declared type is assignable to that. Inside an inline function `Own` is unresolved, and this type then has the
- * members of `MetricCounts`, but is assignable to everything. Once `Own` is resolved, it is `MetricCounts`.
- */
-type CountsOrOwn<Own> = Own extends unknown ? (unknown extends Own ? [MetricCounts] : [any])[0] : never;
-
-/** The second member of the union keeps the type of the counts if the default is a stand-in for them. */
-type InlineMetric<S> = <Own extends unknown>(
-  services: S,
-  counts: CountsOrOwn<Own> | (MetricCounts & ([Own] extends [unknown] ? any : never)),
-) => MetricValue;
-
-/** TypeScript resolves `Own` when it compares a function with overloads, so this type refuses a second parameter that cannot take the counts. */
-interface MetricWithCounts<S> extends InlineMetric<S> {
-  <Own extends unknown>(services: S, counts: CountsOrOwn<Own>): MetricValue;
-}
-
-/** A metric whose further parameters are optional, and its own. */
-interface MetricWithoutCounts<S> extends InlineMetric<S> {
-  (services: S): MetricValue;
-}
-
-/** The signature that both have in common gives inline functions and wrappers their types, and lets a program call a metric. */
-export type GivenMetrics<S> = Readonly<Record<string, MetricWithCounts<S> | MetricWithoutCounts<S>>>;
-
 const metricName = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
 /** Errors: MK_APP_INVALID. */

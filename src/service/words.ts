@@ -2,14 +2,13 @@
  * The tokenizer. It turns a text into the *words* that a row stores and a search compares: without case and accents, with one space
  * between them, and in UTF-8 with a character for each byte. Stored rows depend on these rules, so they use no dictionary and no locale.
  *
- * The rules of a released version never change. Version 2 folds more spellings, and keeps a *joint* where people may
- * type either one word or two: an apostrophe or a zero-width separator within a word is stored as "'".
+ * A *joint* is kept where people may type either one word or two: an apostrophe or a zero-width separator within a word is stored as "'".
  */
 import { putNarrow, readNarrow } from "../codec/narrow-text.ts";
 import { MaceKenError } from "../base/error.ts";
-import type { Defaults } from "./defaults.ts";
 
-export type SearchVersion = Defaults["searchVersion"];
+/** Raise it with any change of these rules: a start rebuilds the lists whose words were folded by another version. */
+export const searchVersion = 2;
 
 declare class TextEncoder {
   encode(text: string): Uint8Array;
@@ -19,13 +18,6 @@ const encoder = new TextEncoder();
 const beyondAscii = /[\x80-\uffff]/;
 const space = 32;
 const joint = 39;
-/** For each ASCII character, its lower case if it is a letter or digit, and otherwise a space. */
-const foldedAscii = Uint8Array.from({ length: 128 }, (_, code) =>
-  String.fromCharCode(code)
-    .toLowerCase()
-    .replace(/[^a-z0-9]/, " ")
-    .charCodeAt(0),
-);
 const asciiBytes = new Uint8Array(65_536);
 /** Matches each run of separators, unless it is a single space already. */
 const separators = /[^\p{L}\p{N}\p{M}\u00ad]{2,}|[^\p{L}\p{N}\p{M}\u00ad ]/gu;
@@ -39,11 +31,16 @@ const respelledLetters = new RegExp(`[${Object.keys(plainSpellings).join("")}]`,
 const singleCharacterWords =
   /[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\u{20000}-\u{3ffff}]/gu;
 
-// The further rules of version 2.
-
 /** Apostrophes, the letters and accents that are typed for them, and the zero-width space and non-joiner. */
 const joints = /['`\u00b4\u02b9\u02bb-\u02bf\u055a\u05f3\u05f4\u200b\u200c\u2018\u2019\u201b\u2032\ua78b\ua78c\uff07]/g;
-const foldedAsciiWithJoints = foldedAscii.map((code, at) => (String.fromCharCode(at).match(joints) ? joint : code));
+/** For each ASCII character, its lower case if it is a letter or digit, and otherwise a joint or a space. */
+const foldedAscii = Uint8Array.from({ length: 128 }, (_, code) =>
+  String.fromCharCode(code)
+    .toLowerCase()
+    .replace(joints, "'")
+    .replace(/[^a-z0-9']/, " ")
+    .charCodeAt(0),
+);
 /** Invisible characters, and the rarer accents and signs for recitation. */
 const furtherIgnored = /\p{DI}|[\u05c4-\u05c5]|[\u0610-\u061a]|[\u06d6-\u06ed]|[\u1ab0-\u1aff]|[\u1dc0-\u1dff]/gu;
 /** Unicode counts the frame of a keycap as a mark, and the emoji for information as a letter. */
@@ -64,13 +61,13 @@ const otherDigits = /[^\P{Nd}0-9]/gu;
 /** `searchWords` joins at most this many pieces of a word, which keeps its result linear in the text. */
 const maxJoinedPieces = 8;
 
-export function foldedWords(text: string, version: SearchVersion): string {
-  if (text.length <= asciiBytes.length && !beyondAscii.test(text)) return foldedAsciiWords(text, version);
-  return readNarrow(encoder.encode(version === 1 ? fold(text).trim() : foldWithJoints(text)));
+export function foldedWords(text: string): string {
+  if (text.length <= asciiBytes.length && !beyondAscii.test(text)) return foldedAsciiWords(text);
+  return readNarrow(encoder.encode(foldWithJoints(text)));
 }
 
 /**
- * The different words of a text, folded as `select` folds them from `defaults: "0.8"` on. Use them for an index with
+ * The different words of a text, folded as `select` folds them . Use them for an index with
  * a row for each word. A word with an apostrophe also yields its rest, and a number loses its leading zeros.
  * @example
  * searchWords("O’Brien, Łódź, INV0042"); // ["obrien", "brien", "lodz", "inv", "42"]
@@ -120,13 +117,12 @@ function asciiDigit(character: string): string {
 }
 
 /** The same result for ASCII. A regular expression took a tenth of the time of creating a key in `bench select`. */
-function foldedAsciiWords(text: string, version: SearchVersion): string {
-  const folded = version === 1 ? foldedAscii : foldedAsciiWithJoints;
+function foldedAsciiWords(text: string): string {
   putNarrow(asciiBytes, 0, text);
   let length = 0;
   let previous = space;
   for (let at = 0; at < text.length; at++) {
-    const code = folded[asciiBytes[at]!]!;
+    const code = foldedAscii[asciiBytes[at]!]!;
     // Letters and digits have higher codes than both separators.
     if (code > joint || previous > joint) asciiBytes[length++] = code;
     else if (code === space && length > 0) asciiBytes[length - 1] = space;

@@ -32,16 +32,6 @@ export function withoutPreloads<T>(start: (execArgv: string[]) => T): T {
   }
 }
 
-/** Like `withoutPreloads`, but the thread runs the modules of NODE_OPTIONS. No release has passed on those of the command line. */
-export function withPreloads<T>(start: (execArgv: string[]) => T): T {
-  return start(withValues(process.execArgv).filter(isForResolution).flat());
-}
-
-/** Whether `withPreloads` differs from `withoutPreloads`. */
-export function hasPreloads(): boolean {
-  return optionsOfEnvironment().some((option) => loadsModule.test(option[0]!) && isPreload(option));
-}
-
 /**
  * Calls `register`, which may start Node's thread for module hooks. That thread runs the modules of `--require`. It has no
  * options, but Node creates it with an ordinary object, which can inherit `execArgv`.

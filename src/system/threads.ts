@@ -5,7 +5,7 @@
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { messageOf } from "../base/error.ts";
 import { setImmediate } from "../base/timers-node.ts";
-import { hasPreloads, withoutPreloads, withPreloads } from "./preloads.ts";
+import { withoutPreloads } from "./preloads.ts";
 
 export type ThreadName = "archive" | "database" | "disk" | "heartbeat" | "merge" | "past" | "watchdog";
 
@@ -19,19 +19,12 @@ export interface ThreadFailure extends ThreadIdentity {
   readonly why: string;
   /** True if the thread was left out on purpose, because it does not suit this process. */
   readonly isIntended?: boolean;
-  /** True if the thread had preloaded modules, and is replaced by one without them. It does not count as missing. */
-  readonly isReplaced?: boolean;
 }
 
 /** A thread with an `env` gets no options of Node, so it can load only Node's own modules. */
 export interface ThreadOptions extends ThreadIdentity, Omit<WorkerOptions, "name" | "eval" | "execArgv"> {
   /** Called once if the thread ends, except after `endThread` or `expectEnd`. */
   onFailed?(why: string): void;
-  /**
-   * If this is given and NODE_OPTIONS preloads modules, the thread runs them. They may end it, for example by binding their port a second
-   * time. This is called in that case instead of `onFailed`, and a node then starts a thread without them.
-   */
-  readonly onFailedWithPreloads?: ((why: string) => void) | undefined;
 }
 
 const failures = new Map<string, ThreadFailure>();
@@ -42,17 +35,12 @@ const ending = new WeakSet<Worker>();
  * `program` is a module, or the text of a CommonJS module. The thread keeps the process alive until the caller calls `unref`. Throws if
  * Node or the system refuses the thread at once.
  */
-export function startThread(
-  program: URL | string,
-  { name, directory, onFailed, onFailedWithPreloads, ...given }: ThreadOptions,
-): Worker {
-  const runsPreloads = onFailedWithPreloads !== undefined && hasPreloads();
+export function startThread(program: URL | string, { name, directory, onFailed, ...given }: ThreadOptions): Worker {
   const options = { ...given, name: `maceken-${name}`, eval: typeof program === "string" };
   const start = (execArgv: string[]): Worker => new Worker(program, { ...options, execArgv });
   let thread: Worker;
   try {
-    if (given.env !== undefined) thread = start([]);
-    else thread = runsPreloads ? withPreloads(start) : withoutPreloads(start);
+    thread = given.env === undefined ? withoutPreloads(start) : start([]);
   } catch (error) {
     reportMissingThread({ name, directory, why: messageOf(error) });
     throw error;
@@ -66,10 +54,6 @@ export function startThread(
   thread.once("exit", (code) => {
     if (ending.has(thread) && thrown === undefined) return;
     const why = thrown ?? `it ended with code ${code}`;
-    if (runsPreloads && !ending.has(thread)) {
-      notify({ name, directory, why, isReplaced: true });
-      return onFailedWithPreloads(why);
-    }
     reportMissingThread({ name, directory, why });
     onFailed?.(why);
   });
@@ -91,10 +75,7 @@ export async function endThread(thread: Worker | undefined): Promise<void> {
 export function reportMissingThread(failure: ThreadFailure): void {
   const isKnown = failures.has(keyOf(failure));
   failures.set(keyOf(failure), failure);
-  if (!isKnown) notify(failure);
-}
-
-function notify(failure: ThreadFailure): void {
+  if (isKnown) return;
   // A turn may be on the stack, and a listener may do anything.
   for (const listener of listeners) setImmediate(listener, failure);
 }

@@ -17,7 +17,6 @@ import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
 import { startStallTimer } from "./stall-timer.ts";
-import { type Defaults, firstDefaults } from "../service/defaults.ts";
 
 /** The fakes of a node, by effect. */
 export type NodeFakes = Readonly<Record<string, Fake | readonly unknown[] | undefined>>;
@@ -50,7 +49,6 @@ export class FakedEffects {
   /** The effects whose fakes have not answered for long. */
   readonly hanging = new Map<object, string>();
   #effects: Outside = {};
-  #defaults: Defaults = firstDefaults;
   readonly #chosen = new ChosenOutcomes((count) => this.#ports.timeline.choices.choose(count, "effect"));
 
   constructor(fakes: NodeFakes, ports: FakePorts) {
@@ -70,7 +68,6 @@ export class FakedEffects {
       return [name, withPolicyOf(effect, this.#fakeOf(name, isYielding(effect)), !this.#isOfWorld(name))] as const;
     });
     this.#effects = Object.fromEntries(faked);
-    this.#defaults = app.defaults;
     return app.outside(this.#effects);
   }
 
@@ -181,7 +178,7 @@ export class FakedEffects {
         if (timer !== undefined) (timer as { cancelled: boolean }).cancelled = true;
       },
     };
-    return new OutsideEffects(this.#effects, send, () => {}, { timers, runsFakes: true, defaults: this.#defaults });
+    return new OutsideEffects(this.#effects, send, () => {}, { timers, runsFakes: true });
   }
 }
 

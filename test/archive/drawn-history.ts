@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, type Folder, type Started } from "../lib/harness.ts";
 import type { Random } from "../lib/random.ts";
 import { until } from "../lib/until.ts";
@@ -26,7 +25,7 @@ export class Doc extends Service {
   private async wait() { this.text += " asked"; this.text = await ref<any>("absent/desk").answer(); }
   remove() { this.turn.erase(); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("docs/:id", Doc);
+export default app({ version: 1 }).keyed("docs/:id", Doc);
 `;
 
 const clock = "const { now } = Date;\nDate.now = () => now() - Number(process.env.MINUTES_AGO) * 60_000;\n";

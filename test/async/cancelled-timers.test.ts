@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, type Deferred, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 const napMs = 5_000;
@@ -176,7 +175,7 @@ class Worker extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("named", () => new Worker())
   .keyed(() => new Worker());
 

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Desk extends Service {
   static readonly messages: Messages<Desk> = { outer: true, inner: true, relay: true, passOn: true, cancel: true };
@@ -61,7 +60,7 @@ class Desk extends Service {
   }
 }
 
-const office = app({ version: 1, defaults: newestDefaults }).keyed("desks/:id", Desk);
+const office = app({ version: 1 }).keyed("desks/:id", Desk);
 const outcomeOf = (call: PromiseLike<unknown>): PromiseLike<unknown> =>
   call.then(undefined, ({ code }: { code: string }) => code);
 

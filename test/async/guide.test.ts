@@ -9,7 +9,6 @@ import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, type MaceKenError, type Messages } from "maceken";
 import { always, call, check, world, type ClientCall, type Property } from "maceken/check";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
@@ -43,8 +42,8 @@ async function violatedBy(
   property: Property,
 ): Promise<string | undefined> {
   const nodes = {
-    hall: app({ version: 1, defaults: newestDefaults }).service("it", () => new Kind()),
-    bank: app({ version: 1, defaults: newestDefaults }).service("bank", () => new Bank()),
+    hall: app({ version: 1 }).service("it", () => new Kind()),
+    bank: app({ version: 1 }).service("bank", () => new Bank()),
   };
   const { end, violation } = await check(world({ nodes, clients, properties: [property] }));
   assert.equal(end, violation === undefined ? "complete" : "violated");
@@ -117,7 +116,7 @@ const tried = (body: string): string => `
     async run() { ${body} }
     async ask() { return await this.bank.hold("ann", 1); }
   }
-  export default app({ version: 1, defaults: "${newestDefaults}" }).outside(effects).service("tried", () => new Tried());`;
+  export default app({ version: 1 }).outside(effects).service("tried", () => new Tried());`;
 
 test("each thing that is refused is, with its code, and what stands beside it works", async () => {
   const run = async (name: string, body: string): Promise<string> => {
@@ -125,7 +124,7 @@ test("each thing that is refused is, with its code, and what stands beside it wo
     const { default: hall } = (await import(pathToFileURL(join(folder, name)).href)) as {
       default: Parameters<typeof world>[0]["nodes"][string];
     };
-    const nodes = { hall, bank: app({ version: 1, defaults: newestDefaults }).service("bank", () => new Bank()) };
+    const nodes = { hall, bank: app({ version: 1 }).service("bank", () => new Bank()) };
     const clients = { ann: [call<{ run(): unknown }>("hall/tried").run()] };
     const { violation } = await check(world({ nodes, clients, properties: [] }));
     return violation === undefined ? "works" : String(violation.what);

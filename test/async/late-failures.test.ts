@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, type Exclusive, list, type Messages, Service, watch } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 const codes = {
@@ -224,7 +223,7 @@ class Order extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults }).keyed("orders/:id", Order);
+const shop = app({ version: 1 }).keyed("orders/:id", Order);
 
 function order(
   method: string,
@@ -341,7 +340,7 @@ class Locked extends Service {
 for (const broken of ["list", "restarted"])
   it(`the time limit of a lock ends its call although every turn of the key fails: ${broken}`, () => {
     brokenPart = undefined;
-    const a = new TestWorld().node("a", app({ version: 1, defaults: newestDefaults }).keyed("locked/:id", Locked));
+    const a = new TestWorld().node("a", app({ version: 1 }).keyed("locked/:id", Locked));
     const ask = (): number =>
       a.test.world.request(a.node, { service: "locked.--7", method: "wait", args: [], key: "1" });
     ask();

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 const effects = {
@@ -189,7 +188,7 @@ const journals = {
 
 type Job = keyof typeof journals | "onlyReturnsHelper";
 
-const workerApp = app({ version: 1, defaults: newestDefaults })
+const workerApp = app({ version: 1 })
   .service("worker", () => new Worker())
   .outside(effects);
 

@@ -375,6 +375,6 @@ for (const kind of ["all", "race", "any", "allSettled", "returned"])
   });
 
 it("an error behind a Promise.any ends its call, although another operand still waits", () => {
-  const run = startedWith({ defaults: newestDefaults, failure: "answer" }, "failsBehindAny").pass(5_000);
+  const run = startedWith({ failure: "answer" }, "failsBehindAny").pass(5_000);
   assert.deepEqual([run.trip().cents, run.letters(), [...waitingCalls(run.a.kernel.state)]], [100, [false], []]);
 });

@@ -4,7 +4,6 @@
  */
 import { Agent, request } from "node:http";
 import { app, effect, list, type Messages, ref, Service, Throttled } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const version = Number(process.env["BILLING_VERSION"]);
 const port = Number(process.env["BILLING_PROVIDER"]);
@@ -132,7 +131,7 @@ class Gauge extends Service<typeof effects> {
   }
 }
 
-export default app({ version, defaults: newestDefaults, failure: "hold", fair: true })
+export default app({ version, failure: "hold", fair: true })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/subscriptions/:id", Subscription, { needsOwner: true })
   .service("gauge", () => new Gauge())

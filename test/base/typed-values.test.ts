@@ -11,7 +11,6 @@ import { withoutLineEnds } from "#maceken/node/running/line-ends.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { parseHostPort, parsePeerAddress } from "#maceken/transport/addresses.js";
 import { plan } from "#maceken/turn/state/timetable.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 test("a duration is read in each usual spelling", () => {
   const spellings = {
@@ -51,7 +50,7 @@ test("a size is read in each usual spelling, with units of 1,024", () => {
 });
 
 test("options in code take texts, and bare numbers keep their meaning", () => {
-  const shop = app({ version: 1, defaults: newestDefaults });
+  const shop = app({ version: 1 });
   const check = (options: object) =>
     checkedOptions(
       withoutLineEnds({ app: shop, name: "n\r", data: "d\r", ...options }),
@@ -137,7 +136,7 @@ test("addresses and tokens may have a line end, and addresses a slash", () => {
   for (const text of ["postgres://db/app/?copies=1", "postgres://db/app?copies=1\r"])
     assert.deepEqual(parseLogUrl(text), parseLogUrl("postgres://db/app?copies=1"));
   const basePathOf = (basePath: `/${string}`): unknown =>
-    (app({ version: 1, defaults: newestDefaults }).http({ basePath }) as never as AppDefinition).httpOptions!.basePath;
+    (app({ version: 1 }).http({ basePath }) as never as AppDefinition).httpOptions!.basePath;
   assert.deepEqual([basePathOf("/api/"), basePathOf("/")], ["/api", undefined]);
   const at = { host: "127.0.0.1", port: 1 };
   const token = "0123456789abcdef";

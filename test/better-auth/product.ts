@@ -1,7 +1,6 @@
 /** An app whose tenants follow the organisations of Better Auth. */
 import { app, type Messages, ref, Rejection, Service } from "maceken";
 import { type LoginChange, LoginRow, Logins } from "maceken/better-auth";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Tenant extends Service {
   static readonly messages: Messages<Tenant> = {
@@ -34,7 +33,7 @@ export class TenantLogins extends Logins {
   }
 }
 
-export const product = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+export const product = app({ version: 1, failure: "hold" })
   .keyed("logins/:realm", TenantLogins)
   .keyed("logins/:realm/loginRows/:id", LoginRow)
   .keyed("tenants/:id", Tenant);

@@ -11,14 +11,13 @@ import {
   temporaryDirectory,
   writeFiles,
 } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const program = `
 import * as suites from "@better-auth/test-utils/adapter";
 import { app, startNode } from "maceken";
 import { LoginRow, Logins, macekenAdapter } from "maceken/better-auth";
 
-const product = app({ version: 1, defaults: "${newestDefaults}" }).keyed("logins/:realm", Logins).keyed("logins/:realm/loginRows/:id", LoginRow);
+const product = app({ version: 1 }).keyed("logins/:realm", Logins).keyed("logins/:realm/loginRows/:id", LoginRow);
 // The other tests of the adapter audit the heap, which would take a sixth of the time here.
 const node = await startNode({ app: product, name: "product", data: "data", audit: "off" });
 let realm = 0;

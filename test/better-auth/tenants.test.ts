@@ -8,7 +8,6 @@ import type { BetterAuthOptions } from "better-auth";
 import { app, type Messages, ref, Rejection, Service } from "maceken";
 import { LoginRow, macekenAdapter, tenantLogin, TenantLogins, type TenantMember } from "maceken/better-auth";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { idsOf, insert, insertUser, where } from "./tables.ts";
 
 /** Its messages take a minute, so that a crash can fall into them. */
@@ -50,7 +49,7 @@ class Accounts extends TenantLogins {
   }
 }
 
-const product = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+const product = app({ version: 1, failure: "hold" })
   .keyed("logins/:realm", Accounts)
   .keyed("logins/:realm/loginRows/:id", LoginRow)
   .keyed("orgs/:org", Org)

@@ -11,7 +11,6 @@ import { build } from "esbuild";
 import { browserClient, type Live } from "#maceken/browser/browser.js";
 import { app, Service, type Messages } from "#maceken/index.js";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Orders, type Shop } from "./shop.ts";
 
 test("all of it takes at most 7,700 bytes with gzip, and brings nothing else into the page", async () => {
@@ -64,7 +63,7 @@ test("types know the answers, and which messages are live", () => void types);
 
 /** Only compiled. */
 function types(): void {
-  const shop = app({ version: 1, defaults: newestDefaults })
+  const shop = app({ version: 1 })
     .service("orders", () => new Orders())
     .service("notes", () => new Notes());
   const api = browserClient<typeof shop, typeof Orders | typeof Notes>("/api");
@@ -83,7 +82,7 @@ function types(): void {
   // Without the class, or with `messages: Messages<…>`, the types cannot know.
   void [browserClient<Shop>("/api").orders.place.live, api.notes.add.live];
 
-  const carts = app({ version: 1, defaults: newestDefaults }).keyed(() => new Orders());
+  const carts = app({ version: 1 }).keyed(() => new Orders());
   const cart = browserClient<typeof carts, typeof Orders>("/api")["ann"]!;
   void cart.count.live();
   // @ts-expect-error it writes

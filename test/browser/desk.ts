@@ -1,6 +1,5 @@
 /** The app that the tests of pages' calls use. It imports only the public interface, so that it can be copied into a program. */
 import { app, Rejection, Service, type Deferred, type Messages } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Desk extends Service<{}, string> {
   static readonly messages: Messages<Desk> = {
@@ -40,7 +39,7 @@ function authenticate({ headers }: Request): string | undefined {
   return /^([a-z]+)[1-9]$/.exec(login ?? "")?.[1];
 }
 
-export const desks = app({ version: 1, defaults: newestDefaults })
+export const desks = app({ version: 1 })
   .service("desk", () => new Desk())
   .keyed(() => new Desk())
   .http({ basePath: "/api", authenticate });

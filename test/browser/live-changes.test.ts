@@ -8,7 +8,6 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { questionOf } from "#maceken/browser/question.js";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { deltaOf } from "#maceken/node/live/text-delta.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { until } from "../lib/until.ts";
 import { events, hears, listened, run, serve, shows } from "./live-harness.ts";
@@ -41,7 +40,7 @@ class Chat extends Service {
   }
 }
 
-const chats = app({ version: 1, defaults: newestDefaults }).keyed(() => new Chat());
+const chats = app({ version: 1 }).keyed(() => new Chat());
 
 test("changes of one key do not run the queries of others", async (t) => {
   const { node, url } = await run(chats);

@@ -7,7 +7,6 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { test, type TestContext } from "node:test";
 import { type BrowserOptions, browserClient, type Live } from "#maceken/browser/browser.js";
 import { app, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { listened, run, serve, shows } from "./live-harness.ts";
 
@@ -26,7 +25,7 @@ class Product extends Service {
   }
 }
 
-const products = app({ version: 1, defaults: newestDefaults }).keyed(() => new Product());
+const products = app({ version: 1 }).keyed(() => new Product());
 
 /** Returns a truthy value if it has dealt with the request. */
 type Rule = (request: IncomingMessage, response: ServerResponse) => unknown;

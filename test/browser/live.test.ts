@@ -7,7 +7,6 @@ import { Readable } from "node:stream";
 import { test, type TestContext } from "node:test";
 import { browserClient, CallError, loginChanged } from "#maceken/browser/browser.js";
 import { app, Service, type AskedMessage, type MaceNode, type Messages } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
@@ -161,7 +160,7 @@ class Door extends Service {
 }
 
 test("a live question is never stored to wait for a guard or for an exclusive call", async (t) => {
-  const house = app({ version: 1, defaults: newestDefaults }).service("door", () => new Door());
+  const house = app({ version: 1 }).service("door", () => new Door());
   const { node, url, metric } = await run(house);
   const { door } = browserClient<typeof house>(url);
   const guarded = [listened(t, door.deferred.live()), listened(t, door.dropped.live())];
@@ -197,7 +196,7 @@ const poll = (url: string, body: unknown, headers = {}): Promise<Response> =>
 
 test("keyed services are live, and `authenticate` gets each question as the GET that would ask it", async (t) => {
   const asked: [string, AskedMessage][] = [];
-  const carts = app({ version: 1, defaults: newestDefaults })
+  const carts = app({ version: 1 })
     .keyed(() => new Orders())
     .http({
       authenticate(request, message) {

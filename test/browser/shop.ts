@@ -1,6 +1,5 @@
 /** The app that the tests of live pages listen to. It imports only the public interface, so that it can be copied into a program. */
 import { app, Rejection, Service, type Messages } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Orders extends Service<{}, string> {
   static readonly messages = {
@@ -71,5 +70,5 @@ export class Orders extends Service<{}, string> {
   }
 }
 
-export const shopOf = (version = 1) => app({ version, defaults: newestDefaults }).service("orders", () => new Orders());
+export const shopOf = (version = 1) => app({ version }).service("orders", () => new Orders());
 export type Shop = ReturnType<typeof shopOf>;

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { builds } from "../lib/builds.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { script } from "../lib/services.ts";
@@ -16,7 +15,7 @@ function upgraded(first: string, second: string): unknown {
   const program = (order: string): string => `
     const later = {};
     ${order}
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Scripted(new Order(7)));`;
+    exports.default = app({ version: 1 }).service("shop", () => new Scripted(new Order(7)));`;
   const show = script(({ kept }) => Object.entries(kept));
   const drop = script(({ kept }) => delete kept.dropped);
   const node = new TestWorld().node("n", programVersion(program(first)));
@@ -76,7 +75,7 @@ const counter = (fields: string, shown: string): string => `
     ${fields}
     show() { return ${shown}; }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("counter", () => new Counter());`;
+  exports.default = app({ version: 1 }).service("counter", () => new Counter());`;
 
 for (const name of ["esbuild es2021", "SWC es2021", "Oxc es2021"]) {
   const { compile } = builds.find((build) => build.name === name)!;

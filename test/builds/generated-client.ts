@@ -1,7 +1,6 @@
 /** A client that openapi-typescript generates from `maceken openapi`: it is compiled, and calls a real node with openapi-fetch. */
 import { execFileSync } from "node:child_process";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { register } from "./bundlers.ts";
 
 const shop = `
@@ -31,7 +30,7 @@ const shop = `
     clear(): void { this.orders = []; }
   }
 
-  export default app({ version: 1, defaults: "${newestDefaults}" })
+  export default app({ version: 1 })
     .service("orders", () => new Orders())
     .http({ basePath: "/api", openapi: true, authenticate: (request) => request.headers.get("authorization") ?? undefined });
 `;

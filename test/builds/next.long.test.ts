@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { withoutSlowTurns } from "../lib/harness.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -60,7 +59,7 @@ class Shop extends Service {
   check(): boolean { return this.isWaiting; }
   release(): void { this.isReleased = true; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).http({ basePath: "/api" });`,
+export default app({ version: 1 }).service("shop", () => new Shop()).http({ basePath: "/api" });`,
   "lib/node.ts": `import { sharedNode } from "maceken";
 import app from "./shop";
 export const node = sharedNode({ app, name: "web", data: process.env.DATA ?? "data" });`,

@@ -7,7 +7,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { builds, type Build } from "../lib/builds.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -68,7 +67,7 @@ const program = (release: 1 | 2): string => `
       ];
     }
   }
-  export default app({ version: ${release}, defaults: "${newestDefaults}" }).service("counter", () => new Counter());
+  export default app({ version: ${release} }).service("counter", () => new Counter());
 `;
 
 /** Both releases, with a crash after each. Returns what was seen. */

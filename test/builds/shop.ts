@@ -3,7 +3,6 @@
  * release adds a class and private fields in places where a minifier gives them the names that others had. Each run of the
  * program uses the service, writes what it saw as the last line, and kills itself.
  */
-import { newestDefaults } from "../lib/defaults.ts";
 export type Release = 1 | 2;
 
 export function sourcesOf(release: Release): Readonly<Record<string, string>> {
@@ -69,7 +68,7 @@ export function sourcesOf(release: Release): Readonly<Record<string, string>> {
           return JSON.stringify([this.#payments, orders, customers, others, this.gifts.map((each) => each.label())]);
         }
       }
-      export default app({ version: ${release}, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`,
+      export default app({ version: ${release} }).service("shop", () => new Shop());`,
     "src/main.ts": `
       import { startNode } from "maceken";
       import shop from "./shop.js";

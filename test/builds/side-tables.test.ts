@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Rejection } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programExports } from "../lib/program-version.ts";
 import { script, type Scripted } from "../lib/services.ts";
@@ -28,7 +27,7 @@ const money = `
     toString() { return [this.cents, open.has(this), notes.has(this), notes.get(this)].join(); }
   }
   exports.Money = Money;
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("till", () => new Scripted([new Money(5), new Money(50)]));`;
+  exports.default = app({ version: 1 }).service("till", () => new Scripted([new Money(5), new Money(50)]));`;
 
 test("entries made in a constructor are stored, undone and loaded, and so is their absence", () => {
   const { node, Money } = started(money);
@@ -67,7 +66,7 @@ test("entries that a function makes for a constructor are state as well", () => 
       constructor(cents) { setUp(this, cents); sum(this); }
       get cents() { return sum(this); }
     }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("till", () => new Scripted(new Money(5)));`);
+    exports.default = app({ version: 1 }).service("till", () => new Scripted(new Money(5)));`);
   const cents = script(({ kept }) => kept.cents);
   assert.equal(node.value("till.run", cents), 5);
   node.restart();
@@ -89,7 +88,7 @@ test("a cache may hold anything, and be written at any time", () => {
       sum() { if (!sums.has(this)) sums.set(this, () => this.items.length); return sums.get(this); }
     }
     exports.change = (order) => { seen.add(order); sums.set(order, () => order.items.push(3)); return order.sum()(); };
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Scripted(new Order()));`);
+    exports.default = app({ version: 1 }).service("shop", () => new Scripted(new Order()));`);
   const look = script(({ kept }) => change(kept));
   assert.equal(node.value("shop.run", look), 3);
   node.restart();
@@ -101,7 +100,7 @@ test("a function in an entry is refused with a path that shows the table", () =>
     const parts = new WeakMap();
     class Lamp { constructor(on) { parts.set(this, { on }); } }
     exports.Lamp = Lamp;
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Scripted([]));`);
+    exports.default = app({ version: 1 }).service("shop", () => new Scripted([]));`);
   const outcome = node.call("shop.run", [script(({ kept }) => kept.push(new Lamp(() => 1)))]);
   assert.equal(codeOf(outcome), "MK_VALUE_NOT_PERSISTENT");
   assert.match(

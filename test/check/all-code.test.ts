@@ -13,7 +13,6 @@ import { startSystem } from "maceken/testing";
 import { z } from "zod";
 import { findRaces } from "#maceken/check/generate/find-races.js";
 import { reportOf } from "#maceken/cli/check/check-report.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 let mistake = { place: "", make: (): unknown => undefined };
 
@@ -99,7 +98,7 @@ class Desk extends Service {
 }
 
 const shopAt = (version: number) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .service("desk", () => new Desk())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/teams/:id", Team)
@@ -200,7 +199,7 @@ test("the checker refuses a start that does two different things", async () => {
   class Counted extends Service {
     number = ++count;
   }
-  const shop = app({ version: 1, defaults: newestDefaults }).service("counted", () => new Counted());
+  const shop = app({ version: 1 }).service("counted", () => new Counted());
   await assert.rejects(check(world({ nodes: { shop }, clients: {} })), {
     code: "MK_NONDETERMINISTIC",
     message: "shop: the start did two different things: counted.number: 1 -> 2",
@@ -254,7 +253,7 @@ describe("a message to which every call has failed", () => {
       direct(Till, "2").close();
     }
   }
-  const shop = app({ version: 1, defaults: newestDefaults, parts: false }).keyed("tills/:id", Till);
+  const shop = app({ version: 1, parts: false }).keyed("tills/:id", Till);
   const till = call<typeof Till>("shop/tills");
   const worldOf = (...ann: ClientCall[]) => world({ nodes: { shop }, clients: { ann }, mayWaitForever: true });
   const opened = till("1").open();

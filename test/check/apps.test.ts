@@ -15,7 +15,6 @@ import {
   type WorldOptions,
   type WorldView,
 } from "#maceken/check/check.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf } from "../lib/test-world.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
 import { appOf, EffectUser, script, Scripted } from "../lib/services.ts";
@@ -124,7 +123,7 @@ class Counter extends Service<typeof effects> {
 }
 
 const counterApp = (other: string) =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .service("counter", () => new Counter(ref<Counter>(`${other}/counter`) as Ref<Counter>))
     .outside(effects);
 const at = call<Counter>("a/counter");
@@ -216,7 +215,7 @@ test("the outcome of an effect that nobody waits for answers no other call", asy
   const { violation } = await check(
     world({
       nodes: {
-        a: app({ version: 1, defaults: newestDefaults })
+        a: app({ version: 1 })
           .service("till", () => new EffectUser())
           .outside(effects),
       },
@@ -255,7 +254,7 @@ test("a constraint bounds a world that grows for ever", async () => {
   });
   const result = await check(
     world({
-      nodes: { a: app({ version: 1, defaults: newestDefaults }).service("growing", () => new Scripted(0)) },
+      nodes: { a: app({ version: 1 }).service("growing", () => new Scripted(0)) },
       clients: { x: [call<Scripted>("a/growing").run(grow)] },
       constraint: (world) => world.service<Scripted<number>>("a/growing")!.kept < 10,
     }),
@@ -288,7 +287,7 @@ test("numbers of calls come back, so an app that goes in circles has finitely ma
     self.run(serve);
     self.turn.send(self.run, count);
   });
-  const ball = app({ version: 1, defaults: newestDefaults }).service("ball", () => new Scripted(false));
+  const ball = app({ version: 1 }).service("ball", () => new Scripted(false));
   const result = await check(
     world({ nodes: { a: ball, b: ball }, clients: { x: [call<Scripted>("a/ball").run(play)] } }),
     { maxStates: 10_000 },
@@ -364,7 +363,7 @@ test("nodes that are alike but for their names: as many states as there are with
     assert.ok(exchanged.states < all.states && exchanged.states * factorial(participants) >= all.states);
   }
   assert.equal((await check(commitWorld(3, HastyCoordinator, { symmetric: true }))).violation!.trace.length, 6);
-  const named = app({ version: 1, defaults: newestDefaults })
+  const named = app({ version: 1 })
     .service("counter", () => new Counter(ref<Counter>("a/counter") as Ref<Counter>))
     .outside(effects);
   await assert.rejects(check(world({ nodes: { a: counterApp("b"), b: named, c: named }, symmetric: [["a", "b"]] })), {

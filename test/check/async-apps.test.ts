@@ -8,7 +8,6 @@ import { app, ref, Service, type Exclusive, type Messages, type Ref } from "#mac
 import { always, call, check, world } from "#maceken/check/check.js";
 import { commitWorld } from "../../examples/two-phase-commit/world.ts";
 import { AsyncCoordinator } from "../../examples/two-phase-commit/async-coordinator.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf, Recorder } from "../lib/services.ts";
 
 test("two-phase commit with await is right in every order of its turns", async (t) => {
@@ -43,7 +42,7 @@ const seatsWorld = (Kind: typeof Seats) => {
   const take = call<Seats>("hall/seats").take;
   return world({
     nodes: {
-      hall: app({ version: 1, defaults: newestDefaults }).service("seats", () => new Kind()),
+      hall: app({ version: 1 }).service("seats", () => new Kind()),
       bank: appOf({ bank: Recorder }),
     },
     clients: { ann: [take("ann")], bob: [take("bob")] },

@@ -20,7 +20,6 @@ import {
   type WorldView,
 } from "#maceken/check/check.js";
 import { app } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 
 const grow: number = script((self, limit: number) => {
@@ -31,7 +30,7 @@ const size = (view: WorldView): number => view.service<Scripted<number>>("a/it")
 function checkCounter(properties: WorldOptions["properties"], limit = Infinity): Promise<CheckResult> {
   return check(
     world({
-      nodes: { a: app({ version: 1, defaults: newestDefaults }).service("it", () => new Scripted(0)) },
+      nodes: { a: app({ version: 1 }).service("it", () => new Scripted(0)) },
       clients: { x: [call<Scripted>("a/it").run(grow, limit)] },
       constraint: (view) => size(view) < 5,
       properties,

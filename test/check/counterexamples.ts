@@ -10,7 +10,6 @@ import {
 } from "#maceken/check/check.js";
 import { app, ref } from "#maceken/index.js";
 import type { Counterexample } from "#maceken/check/trace/counterexample.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { gossipWorld } from "./gossip.ts";
 import { holder, member, ring } from "./rings.ts";
@@ -44,7 +43,7 @@ export const say: number = script(({ kept }, what) => {
 /** Two nodes pass on what they hear, and throw when it is too much. The first also sends when it is born. */
 export function thrown(what = "hello"): Promise<Counterexample> {
   const echo = (other: string, atBirth?: number) =>
-    app({ version: 1, defaults: newestDefaults }).service("echo", () => new Scripted({ other, heard: [] }, atBirth));
+    app({ version: 1 }).service("echo", () => new Scripted({ other, heard: [] }, atBirth));
   const begin = script(() => void ref<Scripted>("b/echo").run(say, what));
   const clients = { "a person": [call<Scripted>("a/echo").run(say, what)] };
   return counterexampleOf(world({ nodes: { a: echo("b", begin), b: echo("a") }, clients }));

@@ -1,7 +1,6 @@
 /** Worlds with mistakes that show only if owners overtake each other, and with the orders that hold even then. */
 import { always, call, type Property, world, type WorldView } from "#maceken/check/check.js";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const effects = { mail: effect(async () => {}) };
 
@@ -46,8 +45,7 @@ export type Step =
 export const logOf = (view: WorldView, team: string): string =>
   view.service<Team>("office/teams", team)?.log.join("") ?? "";
 
-export const office = (fair: boolean) =>
-  app({ version: 1, defaults: newestDefaults, fair }).keyed("teams/:team", Team).outside(effects);
+export const office = (fair: boolean) => app({ version: 1, fair }).keyed("teams/:team", Team).outside(effects);
 
 /** A client lets the team `a` take these steps. */
 export function teamWorld(fair: boolean, steps: readonly Step[], ...properties: Property[]) {

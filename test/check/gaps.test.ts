@@ -10,7 +10,6 @@ import type { CheckOptions, GapKind, WorldDefinition } from "#maceken/check/chec
 import { gapKinds, turnCoverage } from "#maceken/check/verdict/gaps.js";
 import { app, ref, Rejection, Service, volatile, type Timer } from "#maceken/index.js";
 import { TurnFacade } from "#maceken/turn/running/turn-facade.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { at, type effects, it, worldOf } from "./one-service.ts";
 
@@ -341,7 +340,7 @@ test("a keyed service is restarted only after a restart", async () => {
   const { add } = call<Cart>("carts/ann");
   const { violation } = await check(
     world({
-      nodes: { carts: app({ version: 1, defaults: newestDefaults }).keyed(() => new Cart()) },
+      nodes: { carts: app({ version: 1 }).keyed(() => new Cart()) },
       clients: { ann: [add(), add()] },
       properties: [always("never", (view) => !view.service<Cart>("carts/ann")?.restarts)],
     }),

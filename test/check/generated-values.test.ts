@@ -16,7 +16,6 @@ import { unsupportedIn } from "#maceken/check/generate/shapes.js";
 import { firstParameterName, Sources } from "#maceken/check/generate/sources.js";
 import { noHints, valuesOfShape } from "#maceken/check/generate/values.js";
 import { app, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const folder = scratchDirectory("generated-values");
@@ -199,7 +198,7 @@ test("the search names each argument that it could not make", async () => {
     find(what: string | RegExp) {}
     file(title: string, stamp: never) {}
   }`);
-  const desk = app({ version: 1, defaults: newestDefaults }).service("desk", () => new Desk());
+  const desk = app({ version: 1 }).service("desk", () => new Desk());
   const { leftOut, missingValues } = await findRaces([{ name: "office", file, app: desk as never }], {});
   assert.deepEqual(
     leftOut.map(({ what }) => what),

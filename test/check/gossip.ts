@@ -1,7 +1,6 @@
 /** A world that goes on for long, with messages in all directions: rumours that are passed on, for traces of any length. */
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { always, call, world } from "#maceken/check/check.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Gossip extends Service {
   static readonly messages: Messages<Gossip> = { hear: true, ask: true, tell: true };
@@ -42,7 +41,7 @@ export class Gossip extends Service {
 export function gossipWorld(nodes: number, hops: number, rumour = "the king is ill") {
   const names = Array.from({ length: nodes }, (_, number) => `node-${number + 1}`);
   const gossip = (own: string) =>
-    app({ version: 1, defaults: newestDefaults }).service(
+    app({ version: 1 }).service(
       "gossip",
       () =>
         new Gossip(names.filter((name) => name !== own).map((name) => ref<Gossip>(`${name}/gossip`) as Ref<Gossip>)),

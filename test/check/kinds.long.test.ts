@@ -19,7 +19,6 @@ import {
 import { app, list, type Messages, partOf, Service } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
 import { deskApp, type Org, type Reports, type Ticket } from "../keys/desk.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { listMutants } from "../lists/list-mutants.ts";
 
 const orgs = call<typeof Org>("desk/orgs");
@@ -192,7 +191,7 @@ class Late extends Service {
 
 test("a list function that reads the clock is reported by the simulator", async () => {
   const late = call<typeof Late>("desk/lates");
-  const nodes = { desk: app({ version: 1, defaults: newestDefaults }).keyed("lates/:id", Late) };
+  const nodes = { desk: app({ version: 1 }).keyed("lates/:id", Late) };
   const clients = { ann: [..."abcde"].map((id) => late(id).open()) };
   const { violation } = await simulate(world({ nodes, clients }), { seeds: 1, faults: [], faultyMs: 30_000 });
   assert.equal(violation?.property, listsAreRight);

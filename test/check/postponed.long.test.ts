@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, eventuallyAlways, sometimes, world, type WorldView } from "#maceken/check/check.js";
 import { app, type Messages, peerKeys, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Org extends Service {
   static readonly messages: Messages<Org> = { note: { creates: true }, fill: { creates: true }, leave: true };
@@ -37,9 +36,7 @@ class Ticket extends Service {
   create() {}
 }
 
-const desk = app({ version: 1, defaults: newestDefaults })
-  .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/tickets/:id", Ticket);
+const desk = app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket);
 
 class Crm extends Service {
   static readonly messages: Messages<Crm> = { leaveAndNote: true };
@@ -52,7 +49,7 @@ class Crm extends Service {
   }
 }
 
-const nodes = { desk, crm: app({ version: 1, defaults: newestDefaults }).service("crm", () => new Crm()) };
+const nodes = { desk, crm: app({ version: 1 }).service("crm", () => new Crm()) };
 const acme = call<typeof Org>("desk/orgs")("acme");
 const notesOf = (view: WorldView, org: string): string => view.service<Org>("desk/orgs", org)?.notes.join("") ?? "";
 const overtaken = sometimes("overtaken", (view) => notesOf(view, "other") === "0" && notesOf(view, "acme") === "");

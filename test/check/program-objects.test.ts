@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, world } from "#maceken/check/check.js";
 import { app, type Messages, persistent, Rejection, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 
 class Plan {
@@ -74,10 +73,7 @@ for (const [count, when, messages, ...expected] of cases)
   for (const [at, kind] of ["an object of a module", "a static instance"].entries())
     test(`${kind} on ${count} nodes, stored ${when}, with the calls [${messages.join(", ")}]`, async () => {
       shared = at === 0 ? { seats: 0 } : plans.pop()!;
-      const hall = app({ version: 1, defaults: newestDefaults }).service(
-        "hall",
-        () => new Hall(when === "at birth" ? shared : undefined),
-      );
+      const hall = app({ version: 1 }).service("hall", () => new Hall(when === "at birth" ? shared : undefined));
       const nodes = ["a", "b"].slice(0, count);
       const calls = nodes.flatMap((node) => messages.map((message) => call<Hall>(`${node}/hall`)[message]()));
       const definition = world({
@@ -130,7 +126,7 @@ test("values that are stored by a codec, and large Maps with deletes, are as the
     const { total, large } = view.service<ReturnType<typeof newTill>>("a/till")!.kept;
     return Boolean(seen.add(`${total.cents} ${large.size} ${[...large.keys()].slice(-2).join()}`));
   });
-  const nodes = { a: app({ version: 1, defaults: newestDefaults }).service("till", newTill) };
+  const nodes = { a: app({ version: 1 }).service("till", newTill) };
   const clients = { one: [till.run(add, 1)], two: [till.run(add, 2)], three: [till.run(clear)] };
   await check(world({ nodes, clients, properties: [note] }), { closely: true });
   assert.deepEqual([...seen].sort(), [

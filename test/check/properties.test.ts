@@ -19,7 +19,6 @@ import {
 } from "#maceken/check/check.js";
 import { app, direct, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf, Clock, Counter, declaring, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
 const Orders = declaring(Relay, { messages: { ask: true } });
@@ -75,9 +74,7 @@ test("a handler that was only called directly has run", async () => {
       direct(Locker, "north", "1").peek();
     }
   }
-  const rail = app({ version: 1, defaults: newestDefaults })
-    .keyed("stations/:station", Station)
-    .keyed("stations/:station/lockers/:id", Locker);
+  const rail = app({ version: 1 }).keyed("stations/:station", Station).keyed("stations/:station/lockers/:id", Locker);
   const stations = world({
     nodes: { rail },
     clients: { ann: [call<typeof Station>("rail/stations")("north").open()] },
@@ -153,7 +150,7 @@ const register: SequentialModel<{ value: number }> = {
 test("answers that no order of the calls explains are found, by both tools", async () => {
   const registers = (readsAt: string) => {
     const [puts, gets] = [call<Register>("primary/register"), call<Register>(`${readsAt}/register`)];
-    const one = app({ version: 1, defaults: newestDefaults }).service("register", () => new Register());
+    const one = app({ version: 1 }).service("register", () => new Register());
     return world({
       nodes: { primary: one, backup: one },
       clients: { ann: [puts.put(1)], ben: [gets.get(), puts.get()], eve: [gets.get()] },
@@ -214,7 +211,7 @@ test("a trace shows what came into an array and what left it, and nothing of how
     const isIdle = ({ kept }: ReturnType<typeof queue>) => kept.takers.length + kept.late.size === 0;
     const { violation } = await check(
       world({
-        nodes: { a: app({ version: 1, defaults: newestDefaults }).service("queue", queue) },
+        nodes: { a: app({ version: 1 }).service("queue", queue) },
         clients: { ann: steps.map((step) => call<Scripted>("a/queue").run(step)) },
         properties: [always("it is idle", (view) => isIdle(view.service("a/queue")!))],
       }),

@@ -2,7 +2,6 @@
  * Apps with an ordinary race, each with its corrected twin, and correct apps that are not serializable to the letter.
  * In the text of a module, `«racy¦corrected»` is where the twins differ.
  */
-import { newestDefaults } from "../lib/defaults.ts";
 
 export interface Twins {
   /** By node, its module without the import of maceken. The class `S` becomes the service with the node's name. */
@@ -120,7 +119,7 @@ export const twins: Readonly<Record<string, Twins>> = {
           this.balance -= cents;
         }
       }
-      export default app({ version: 1, defaults: "${newestDefaults}" }).keyed((owner) => new S()).outside(effects);`,
+      export default app({ version: 1 }).keyed((owner) => new S()).outside(effects);`,
     },
   },
   "a stale cache": {
@@ -334,6 +333,6 @@ export function moduleOf(node: string, text: string, twin: "racy" | "corrected")
     text.replaceAll(/«([^¦]*)¦([^»]*)»/g, twin === "racy" ? "$1" : "$2"),
     text.includes("export default")
       ? ""
-      : `export default app({ version: 1, defaults: "${newestDefaults}" }).service("${node}", () => new S())${outside};`,
+      : `export default app({ version: 1 }).service("${node}", () => new S())${outside};`,
   ].join("\n");
 }

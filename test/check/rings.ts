@@ -1,7 +1,6 @@
 /** A token that is passed round, and may be lost, kept, or asked to stop: a world for properties of ways. */
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { call, world, type ClientCall, type Property, type WorldView } from "#maceken/check/check.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** Passes a token on; may lose it, keep it, or be asked to stop. */
 export class Member extends Service {
@@ -43,7 +42,7 @@ export function ring(properties: Property[], clients: Record<string, ClientCall[
   const nodes = Object.fromEntries(
     names.map((name, at) => [
       name,
-      app({ version: 1, defaults: newestDefaults }).service(
+      app({ version: 1 }).service(
         "member",
         () => new Member(ref<Member>(`${names[(at + 1) % 3]!}/member`) as Ref<Member>),
       ),

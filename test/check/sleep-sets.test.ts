@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { app, ref } from "#maceken/index.js";
 import { call, check, eventuallyAlways, world } from "#maceken/check/check.js";
 import { seededChance } from "#maceken/sim/time/choices.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { seed } from "../lib/seed.ts";
 import { script, Scripted } from "../lib/services.ts";
 
@@ -26,7 +25,7 @@ const act: number = script((self, plan: Plan) => {
   }
 });
 const answered = script((self) => (self.kept = (self.kept + 3) % 7));
-const actorApp = app({ version: 1, defaults: newestDefaults }).service("actor", () => new Scripted(0));
+const actorApp = app({ version: 1 }).service("actor", () => new Scripted(0));
 const names = ["a", "b", "c"];
 
 function randomPlan(chance: (options: number) => number, depth: number): Plan {

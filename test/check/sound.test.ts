@@ -15,7 +15,6 @@ import {
   type WorldView,
 } from "#maceken/check/check.js";
 import { app, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf, Gate, Relay, script, Scripted } from "../lib/services.ts";
 
 /** A world of nodes with one service each, called `it`. */
@@ -23,7 +22,7 @@ function worldOf(
   make: () => Service,
   { nodes = ["a"], calls = [], properties = [] }: { nodes?: string[]; calls?: ClientCall[]; properties?: Property[] },
 ) {
-  const one = app({ version: 1, defaults: newestDefaults }).service("it", make);
+  const one = app({ version: 1 }).service("it", make);
   return world({
     nodes: Object.fromEntries(nodes.map((name) => [name, one])),
     clients: Object.fromEntries(calls.map((each, at) => [`client${at}`, [each]])),

@@ -3,11 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref } from "#maceken/index.js";
 import { always, call, check, world } from "#maceken/check/check.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Clock, script, Scripted } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
-const accountApp = app({ version: 1, defaults: newestDefaults })
+const accountApp = app({ version: 1 })
   .service("account", () => new Scripted(0))
   .service("clock", () => new Clock());
 const take = script((self, amount) => void (self.kept += amount));

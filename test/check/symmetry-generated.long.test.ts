@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { app, ref, Service, type Messages } from "maceken";
 import { always, call, check, world, type WorldOptions, type WorldView } from "maceken/check";
 import { seededChance } from "#maceken/sim/time/choices.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const fair = ["back", "any", "all", "ask", "later", "note", "sign", "first heard", "count"] as const;
 const unfair = ["first", "if smaller", "only p2", "note first"] as const;
@@ -61,7 +60,7 @@ function generated(seed: number): { options: WorldOptions; names: string[]; isFa
   const isFair = seed % 2 === 0;
   if (!isFair) plan[1 + choose(2)]![0] = pick(unfair);
   const peer = (name: string, others: string[]) =>
-    app({ version: 1, defaults: newestDefaults }).service("peer", () => new Peer(plan, name, others));
+    app({ version: 1 }).service("peer", () => new Peer(plan, name, others));
   const hasOwnClients = names.length === 2 && choose(2) === 0;
   const othersOf = (name: string): string[] => names.filter((each) => each !== name);
   const start = (node: string) => [call<Peer>(`${node}/peer`).take(0, node)];

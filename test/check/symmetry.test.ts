@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { app, ref, Service, type Messages, type Ref } from "maceken";
 import { always, call, check, eventually, sometimes, world } from "maceken/check";
 import type { CheckOptions, WorldOptions, WorldView } from "maceken/check";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Counter } from "../lib/services.ts";
 
 const workerAt = (name: string): Ref<Worker> => ref<Worker>(`${name}/worker`);
@@ -87,14 +86,14 @@ class Boss extends Service {
   }
 }
 
-const worker = app({ version: 1, defaults: newestDefaults }).service("worker", () => new Worker());
+const worker = app({ version: 1 }).service("worker", () => new Worker());
 const jobsOf = (view: WorldView, name: string): number => view.service<Worker>(`${name}/worker`)!.jobs;
 
 function office(way: Way, names: string[]): WorldOptions {
   return {
     nodes: {
       ...Object.fromEntries(names.map((name) => [name, worker])),
-      office: app({ version: 1, defaults: newestDefaults }).service("boss", () => new Boss(way, names)),
+      office: app({ version: 1 }).service("boss", () => new Boss(way, names)),
     },
     clients: { owner: [call<Boss>("office/boss").start()] },
   };
@@ -191,7 +190,7 @@ class Voter extends Service {
 }
 
 test("nodes may draw a member by chance when they are born", async () => {
-  const voter = app({ version: 1, defaults: newestDefaults }).service("voter", () => new Voter(three));
+  const voter = app({ version: 1 }).service("voter", () => new Voter(three));
   const { plain, result } = await both({ nodes: { a: voter, b: voter, c: voter } }, [three]);
   assert.deepEqual([result.verdict, plain.states, result.states], ["holds", 27, 7]);
 });
@@ -208,8 +207,8 @@ class Lock extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults }).service("lock", () => new Lock());
-const carts = app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter());
+const shop = app({ version: 1 }).service("lock", () => new Lock());
+const carts = app({ version: 1 }).keyed(() => new Counter());
 const lock = call<Lock>("shop/lock");
 const customer = (name: string) =>
   function* (): Generator<ReturnType<typeof lock.give>, void, { value?: unknown }> {

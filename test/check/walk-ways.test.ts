@@ -17,7 +17,6 @@ import {
   type WorldDefinition,
   type WorldView,
 } from "#maceken/check/check.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { holder, member, ring } from "./rings.ts";
 
@@ -39,7 +38,7 @@ function counting(until: number, finishesAt = Infinity, property: Property = isF
   const { run } = call<Scripted>("only/counter");
   const make = () => new Scripted({ count: 0, isFinished: false, until, finishesAt });
   return world({
-    nodes: { only: app({ version: 1, defaults: newestDefaults }).service("counter", make) },
+    nodes: { only: app({ version: 1 }).service("counter", make) },
     clients: { x: [run(start)], y: [run(finish)] },
     properties: [property],
   });

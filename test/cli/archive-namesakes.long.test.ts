@@ -174,7 +174,7 @@ function writeKeyedApp({ folder }: Shop): void {
   folder.write("services.ts", servicesModule);
   const program = `import { app } from "maceken";
 import { Counter } from "./services.ts";
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Counter());
+export default app({ version: 1 }).keyed(() => new Counter());
 `;
   folder.write("shop.ts", program);
 }

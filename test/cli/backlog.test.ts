@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { BacklogReport } from "#maceken/observe/state/backlog.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -20,7 +19,7 @@ class Org extends Service {
   renew() { throw new Error("no price"); }
   remind() { this.turn.schedule(this.remind, 3_000); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}", failure: "hold" }).keyed("orgs/:org", Org).outside(effects);
+export default app({ version: 1, failure: "hold" }).keyed("orgs/:org", Org).outside(effects);
 `;
 
 for (const parts of ["1", "2"])

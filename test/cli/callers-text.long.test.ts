@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { traceTable } from "#maceken/check/trace/trace-table.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -34,7 +33,7 @@ class Shop extends Service {
   enter(_text) {}
   upgraded() { ${upgraded} }
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).outside(effects)
+export default app({ version: ${version} }).service("shop", () => new Shop()).outside(effects)
   .http({ authenticate: () => ${JSON.stringify(text)} });
 `;
 

@@ -14,7 +14,6 @@ import { progressLine } from "#maceken/cli/command/progress-line.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";
 import type { TraceFile } from "#maceken/check/trace/counterexample.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, servicesModule } from "../lib/harness.ts";
 import { post } from "../lib/post.ts";
 
@@ -34,7 +33,7 @@ export class Counter extends Service {
   fails() { throw new TypeError("nothing there"); }
 }
 const at = call<Counter>("a/counter");
-const counterApp = (most: number, other: "a/counter" | "b/counter") => app({ version: 1, defaults: "${newestDefaults}" }).service("counter", () => new Counter(most, ref<Counter>(other) as Ref<Counter>));
+const counterApp = (most: number, other: "a/counter" | "b/counter") => app({ version: 1 }).service("counter", () => new Counter(most, ref<Counter>(other) as Ref<Counter>));
 export const counters = (most: number, calls: (typeof at)[], properties: Parameters<typeof world>[0]["properties"] = []) => world({
   nodes: { a: counterApp(most, "b/counter"), b: counterApp(most, "a/counter") },
   clients: { x: [at.slow()], y: [at.slow()] },
@@ -102,7 +101,7 @@ test("files of the same name are told apart by their folders", async () => {
   const names = ["orders", "billing", "shipments"];
   const source = `import { app, Service } from "maceken";
 class Clock extends Service { static messages = { read: true }; sign = 0; read() { this.sign = Math.sign(this.turn.now()); } }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("clock", () => new Clock());`;
+export default app({ version: 1 }).service("clock", () => new Clock());`;
   writeFiles(folder.path, Object.fromEntries(names.map((name) => [`${name}/app.ts`, source])));
   folder.write(
     "world.ts",

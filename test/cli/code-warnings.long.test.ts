@@ -1,7 +1,6 @@
 /** Goal: `compile` and the dry run show what the compiler warns of, what `resume` matches, and which calls keep their arguments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -16,7 +15,7 @@ export class Shop extends Service {
   }
   ${members}
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
+export default app({ version: 1 }).service("shop", () => new Shop());
 `;
 
 test("warnings about code, entries of resume and changed arguments", async () => {
@@ -64,7 +63,7 @@ test("a new kind whose class is invalid fails the strict dry run, and the node s
   const withSeats = (exclusive: string): string => `import { app, Service } from "maceken";
 class Hall extends Service { static messages = {}; constructor(_id: string) { super(); } }
 class Seat extends Service { static messages = { take: true }; static exclusive = ${exclusive}; constructor(_id: string) { super(); } take() {} }
-const halls = app({ version: 1, defaults: "${newestDefaults}" }).keyed("halls/:id", Hall);
+const halls = app({ version: 1 }).keyed("halls/:id", Hall);
 export default ${exclusive === "undefined" ? "halls" : 'halls.keyed("seats/:id", Seat)'};`;
   const startAndStop = async (): Promise<string> => {
     const node = folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);

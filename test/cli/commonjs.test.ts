@@ -1,7 +1,6 @@
 /** Goal: an app that was compiled to CommonJS runs, and its retired modules work. Method: a real node on files as `tsc` writes them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, runArgs } from "../lib/harness.ts";
 
 const shop = (work: string, options: string): string => `"use strict";
@@ -17,7 +16,7 @@ class Shop extends maceken_1.Service {
   count() { return this.#count; }
 }
 exports.Shop = Shop;
-exports.default = (0, maceken_1.app)({ defaults: "${newestDefaults}", ${options} }).service("shop", () => new Shop());
+exports.default = (0, maceken_1.app)({ ${options} }).service("shop", () => new Shop());
 `;
 
 test("a suspended call ends in a retired module of CommonJS, on the present object", async () => {

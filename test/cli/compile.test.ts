@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder } from "../lib/harness.ts";
 
 const files: Readonly<Record<string, string>> = {
@@ -17,7 +16,7 @@ const files: Readonly<Record<string, string>> = {
     import old from "./old.cjs";
     const { late } = await import("./late.js");
     export class Shop extends Service { static readonly messages: Messages<Shop> = { add: true }; sum = 0; add(n: number): number { return (this.sum += round(n) + price + old.one + late); } }
-    export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`,
+    export default app({ version: 1 }).service("shop", () => new Shop());`,
   "src/prices.ts": "export const price: number = 10;",
   "src/late.ts": "enum Late { no, yes } export const late = Late.yes;",
   "src/old.cjs": 'exports.one = require("plain").one;',
@@ -97,7 +96,7 @@ test("a continuation that will be refused is named with its line, here and at th
       local(): void { const later = () => this.fine(); this.turn.send(later); }
       shifted(id: number): void { this.turn.when(this.turn.send(this.fine), () => this.two(id)); }
     }
-    export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`,
+    export default app({ version: 1 }).service("shop", () => new Shop());`,
   );
   const linesIn = (text: string): string[] =>
     Array.from(text.matchAll(/shop\.ts:(\d+): .*this\.turn\.(\w+)/g), ([, line, taker]) => `${line} ${taker}`);

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { listText } from "#maceken/cli/operate/dead.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { type DeadLetterReport, describeLetter } from "#maceken/node/operators/dead-letters.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { firstScript } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { VersionedNode } from "../keys/sleep/versions.ts";
@@ -201,7 +200,7 @@ class Org extends Plan {
     for (const each of [ref(Org, org), ref(Plan, org, "1"), ref(Plan, org, "2")]) void each.renew();
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/plans/:id", Plan);
+export default app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/plans/:id", Plan);
 `;
 
 test("--owner chooses the letters of an owner and of the keys below it, running or not", async () => {

@@ -1,6 +1,5 @@
 /** For the tests of commands on kinds and lists: a help desk whose tickets can have every kind of waiting work, and its node as processes. */
 import assert from "node:assert/strict";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, type Started } from "../lib/harness.ts";
 import { postAndRead, type HttpAnswer } from "../lib/post.ts";
 
@@ -58,7 +57,7 @@ export class Note extends Service {
   write(text: string) { return (this.text = text); }
   erase() { this.turn.erase(); }
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}" })
+export default app({ version: ${version} })
   .service("reports", () => new Reports())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket)

@@ -22,7 +22,6 @@ import { findWaiting } from "#maceken/node/operators/find-waiting.js";
 import type { NodeResult } from "#maceken/node/operators/find-client.js";
 import { matchingWord } from "#maceken/observe/format/word-match.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { post as postTo } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
@@ -91,13 +90,13 @@ before(async () => {
     ({ name, data: join(folder.path, name), admin: "127.0.0.1:0", adminToken: tokens[name], onNote() {} }) as const;
   stock = await startNode({
     ...common("stock"),
-    app: app({ version: 1, defaults: newestDefaults }).service("stock", () => new Stock()),
+    app: app({ version: 1 }).service("stock", () => new Stock()),
     listen: "127.0.0.1:0",
     accept: "any",
   });
   orders = await startNode({
     ...common("orders"),
-    app: app({ version: 1, defaults: newestDefaults })
+    app: app({ version: 1 })
       .service("orders", () => new Orders())
       .outside(outside),
     peers: { stock: `127.0.0.1:${stock.address.listen!.port}`, mails: `127.0.0.1:${unused}` },

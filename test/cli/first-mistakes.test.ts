@@ -18,7 +18,6 @@ import {
 import { nodeInternals } from "#maceken/node/node.js";
 import { describeError } from "#maceken/base/error.js";
 import { notePrinter } from "#maceken/observe/format/notes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("first-mistakes");
@@ -64,8 +63,7 @@ const Uncompiled = new Function("Service", "return class Uncompiled extends Serv
   Service,
 ) as new () => Service;
 
-const make = (service: () => Service) =>
-  app({ version: 1, defaults: newestDefaults }).service("shop", service) as never;
+const make = (service: () => Service) => app({ version: 1 }).service("shop", service) as never;
 let printed = "";
 const print = notePrinter({ write: (text) => (printed += text), writableLength: 0 });
 const options = (name: string, service: () => Service = () => new Shop()): NodeOptions<{ shop: Shop }> => ({

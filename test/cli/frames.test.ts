@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -28,7 +27,7 @@ export class Shop extends Service {
   private async background() { for (;;) { await this.turn.sleep(1e8); this.log.push("tick"); } }
   done() { return this.log; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
+export default app({ version: 1 }).service("shop", () => new Shop());
 `;
 
 interface Report {
@@ -116,7 +115,7 @@ class Gate extends Service {
   open() { this.isOpen = true; }
   async work(what) { await this.turn.sleep("1 h"); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("gate", () => new Gate());`;
+export default app({ version: 1 }).service("gate", () => new Gate());`;
 
 test("calls behind a guard or an exclusive group are listed with what they wait for, and counted", async () => {
   const folder = new Folder();

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 
 const folder = new Folder();
@@ -27,7 +26,7 @@ class Ticket extends Service<typeof effects> {
   create() { return this.id; }
   async claim(who: string) { if (this.owner !== "") throw new Rejection("taken"); ${claim} }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket).outside(effects);`;
+export default app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket).outside(effects);`;
 }
 
 test("a race in a key below an owner is found, replayed, and written as a world", async () => {

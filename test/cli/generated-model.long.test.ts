@@ -9,7 +9,6 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { moduleOf, twins } from "../check/racy-apps.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { type Ended, Folder } from "../lib/harness.ts";
 import { moduleText } from "../lib/module-text.ts";
 
@@ -59,7 +58,7 @@ class Desk extends Service {
   readonly bills = new Map<string, { cents: number }>();
   total(who: string) { return this.bills.get(who)!.cents; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => new Desk());`,
+export default app({ version: 1 }).service("desk", () => new Desk());`,
   });
   assertEnds(await check(...apps, "--trace", "throws.json"), exitCode.violated, /no handler throws[^]*TypeError/);
   assertEnds(await folder.run("replay", "throws.json"), exitCode.ok, /every step did what was recorded/);

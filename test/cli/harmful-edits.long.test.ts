@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder } from "../lib/harness.ts";
 
 const program = (members: string, parameters: string): string => `import { app, Service } from "maceken";
@@ -15,7 +14,7 @@ export class Tickets extends Service {
   take() { this.turn.schedule(this.expire, 3_600_000, "ann"); return this.next(); }
   async expire(${parameters}) { await this.turn.sleep(1); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Tickets());
+export default app({ version: 1 }).keyed(() => new Tickets());
 `;
 const counter = (field: string): string => `${field} = 0; next() { return ++this.${field}; }`;
 const keys = ["a", "b", "c", "d", "e"];

@@ -13,7 +13,6 @@ import {
   type Reply,
   Service,
 } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -82,7 +81,7 @@ class Card extends Service {
 }
 
 const history = "30 d";
-const billingApp = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+const billingApp = app({ version: 1, failure: "hold" })
   .keyed("accounts/:id", Account, { history })
   .keyed("cards/:id", Card, { history })
   .outside(effects);
@@ -191,7 +190,7 @@ class Cart extends Service {
   clear(): void {}
 }
 
-const shopApp = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+const shopApp = app({ version: 1, failure: "hold" })
   .keyed("orders/:id", Order, { history })
   .keyed("orders/:id/lines/:line", Line, { history })
   .keyed("carts/:id", Cart)

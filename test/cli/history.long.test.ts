@@ -8,7 +8,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, test } from "node:test";
 import { app } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { postAndRead } from "../lib/post.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { anyPort, started } from "../lib/started-node.ts";
@@ -230,10 +229,7 @@ test("the support token opens histories and nothing else", async () => {
     assert.equal((await ask("/history", body)).body.code, "MK_USAGE", JSON.stringify(body));
   const { adminToken, supportToken } = tokens.shop;
   for (const wrong of [{ supportToken }, { adminToken, supportToken: adminToken }, { adminToken, supportToken: "a" }])
-    await assert.rejects(
-      started(app({ version: 1, defaults: newestDefaults }), { admin: anyPort, ...wrong }),
-      /the support token/,
-    );
+    await assert.rejects(started(app({ version: 1 }), { admin: anyPort, ...wrong }), /the support token/);
 });
 
 test("calls are followed through parts, which give the same answer when they have stopped", () => followThroughParts());

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { Desk } from "./desk-app.ts";
 
@@ -27,7 +26,7 @@ class Item extends Service {
   constructor(_shop: string, _id: string) { super(); }
   set(n: number) { this.n = n; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item);`;
+export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item);`;
 desk.write("first.ts", shopApp("item.n", "item.n"));
 desk.write("next.ts", shopApp("-item.n", "-item.n"));
 desk.write("row.ts", shopApp("item.n", "item.n").replace("row: item.n", "row: -item.n"));

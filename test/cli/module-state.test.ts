@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, servicesModule } from "../lib/harness.ts";
 
 const program = `import { app, startNode } from "maceken";
@@ -21,7 +20,7 @@ const place = script(({ kept, turn }) => {
   turn.log.info("ordered");
 });
 const look = script(({ kept }) => kept.map(({ id, status, note }) => [id, status === Status.Open && status.isLate(10), note === none]));
-const node = await startNode({ app: app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Scripted([])), name: "a", data: "data", slowTurnMs: 0 });
+const node = await startNode({ app: app({ version: 1 }).service("shop", () => new Scripted([])), name: "a", data: "data", slowTurnMs: 0 });
 const shop = node.client("shop");
 await shop.run(place);
 console.log(JSON.stringify(await shop.run(look)));

@@ -1,7 +1,6 @@
 /** A program with keyed and named services that has something for each of an operator's lists, and processes that run its parts. */
 import assert from "node:assert/strict";
 import { partOf } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post } from "../lib/post.ts";
 import { Processes } from "../lib/processes.ts";
 import { until } from "../lib/until.ts";
@@ -24,7 +23,7 @@ class Cart extends Service<typeof effects> {
   async wait(why: string) { await this.turn.outside("mail"); return why; }
   private fail(why: string) { throw new Error(why); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" })
+export default app({ version: 1 })
   .service("totals", () => new Counter())
   .keyed(() => new Cart())
   .outside(effects)

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { callControl } from "#maceken/node/operators/control-socket.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -25,7 +24,7 @@ export class Visit extends Service {
   plan() { if (this.reminder) this.turn.cancel(this.reminder); this.reminder = this.remind(); }
   async remind() { await Promise.race([this.turn.sleep("90 d")]); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/visits/:id", Visit).outside({ mail: effect(async () => {}) });
+export default app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/visits/:id", Visit).outside({ mail: effect(async () => {}) });
 `;
 
 test("an operator", async (t) => {

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post } from "../lib/post.ts";
 import { Random } from "../lib/random.ts";
 import { until } from "../lib/until.ts";
@@ -61,7 +60,7 @@ export class Clinic extends Service {
   }
   leave() { this.turn.erase(); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("clinics/:clinic", Clinic).keyed("clinics/:clinic/patients/:id", Patient).outside(effects);
+export default app({ version: 1 }).keyed("clinics/:clinic", Clinic).keyed("clinics/:clinic/patients/:id", Patient).outside(effects);
 `;
 
 export interface Trial {

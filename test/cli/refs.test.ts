@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { firstScript } from "../lib/services.ts";
 import { call, Folder, servicesModule, runArgs } from "../lib/harness.ts";
 
@@ -16,7 +15,7 @@ const send = script(({ kept, turn, run }) => {
   return kept.known.size;
 });
 const desk = (other) => new Scripted({ other, known: new Map([["other", other]]) });
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => desk(ref("far/desk")));
+export default app({ version: 1 }).service("desk", () => desk(ref("far/desk")));
 `;
 
 test("refs are read by every command that looks at a stopped node, and by restore", async () => {

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -27,7 +26,7 @@ export class Shop extends Service {
   #note(sale: Sale) { this.#sales.push(sale); return this.#sales.length; }
   tell() { return [this.#count, this.#sales.map((sale) => sale.text() + (sale instanceof Sale) + Sale.isSale(sale))]; }
 }
-export default app({ defaults: "${newestDefaults}", ...${options} }).service("shop", () => new Shop());
+export default app({ ...${options} }).service("shop", () => new Shop());
 `;
 const v1 = `async take(who: string, amount: number) {
     const first = new Sale(who, amount);

@@ -4,7 +4,6 @@ import { Agent, request } from "node:http";
 import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, type Folder, type Started } from "../lib/harness.ts";
 
@@ -20,7 +19,7 @@ export class Counter extends Service {
   about() { return { pid: process.pid, version: ${version}, execArgv: process.execArgv }; }
   ${more}
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}" }).keyed(() => new Counter());
+export default app({ version: ${version} }).keyed(() => new Counter());
 `;
 }
 

@@ -7,7 +7,6 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { bankWorld } from "./bank-world.ts";
 import { Folder } from "../lib/harness.ts";
@@ -146,7 +145,7 @@ class Peeper extends Service {
   static readonly messages = { peep: true } as const;
   peep() { setTimeout(() => {}); }
 }
-const only = app({ version: 1, defaults: "${newestDefaults}" }).service("peeper", () => new Peeper());
+const only = app({ version: 1 }).service("peeper", () => new Peeper());
 export default world({ nodes: { only }, clients: { ann: [call<Peeper>("only/peeper").peep()] } });`,
   );
   const { stdout, stderr } = await folder.run("simulate", "world.ts", "--seeds", "1");

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { newestDefaults } from "../lib/defaults.ts";
 import { callOnceStarted, Folder, type Started } from "../lib/harness.ts";
 
 /** An order tells another one of each change, so that parts have messages under way. */
@@ -28,7 +27,7 @@ export class Order extends Service {
     return { version: this.version, sent: this.sent, told: this.told, isWhole };
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order);
+export default app({ version: 1 }).keyed("orders/:id", Order);
 `;
 
 export const orderCount = 60;

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { createPair, findPostgres } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
@@ -44,7 +43,7 @@ export class Plain extends Service {
   constructor(_key?: string) { super(); }
   set(value: number) { this.value = value; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" })
+export default app({ version: 1 })
   .service("kinds", () => new Plain())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket)

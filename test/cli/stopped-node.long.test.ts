@@ -7,7 +7,6 @@ import { chownSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync, writ
 import { join } from "node:path";
 import { test } from "node:test";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
@@ -43,7 +42,7 @@ class Shop extends Service<typeof effects> {
   again(ms: number) { this.turn.schedule(this.digest, ms, "late"); }
   done() { return this.log; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).outside(effects);
+export default app({ version: 1 }).service("shop", () => new Shop()).outside(effects);
 `;
 
 const run = ["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0", "--peer", "bank"];

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { transformSync } from "esbuild";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, servicesModule } from "../lib/harness.ts";
 
 /** In JavaScript, so that Node can load it without the loader. */
@@ -50,7 +49,7 @@ test("a service, or a whole app, of another installed copy of maceken", async ()
   folder.write("node_modules/shared/shop.js", shop);
   folder.write(
     "shop.js",
-    `import { app } from "maceken";\nimport { Recorder } from "shared";\nexport default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Recorder());\n`,
+    `import { app } from "maceken";\nimport { Recorder } from "shared";\nexport default app({ version: 1 }).service("shop", () => new Recorder());\n`,
   );
   const service = (await folder.start(run).ended).stderr;
   assert.match(

@@ -7,7 +7,6 @@ import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
 import { startNode } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
@@ -16,11 +15,11 @@ const data = scratchDirectory("way-back");
 const accounts = `accounts = new Map([["ann", { sum: 5 }], ["bob", { sum: 8 }]]); limit = 1; static messages = { read: true };
   read() { return [...this.accounts.values()].map(({ sum }) => sum); }`;
 const euros = `class Bank extends Service { ${accounts} }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank());`;
+  exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
 const cents = `class Bank extends Service { ${accounts} note = "new";
     upgraded() { for (const account of this.accounts.values()) account.sum *= 100; } }
   class Audit extends Service { timer = this.turn.every(this.look, 1_000); look() {} }
-  exports.default = app({ version: 2, defaults: "${newestDefaults}" }).service("bank", () => new Bank()).service("audit", () => new Audit());`;
+  exports.default = app({ version: 2 }).service("bank", () => new Bank()).service("audit", () => new Audit());`;
 
 async function run(program: string, options: object = {}): Promise<unknown> {
   const node = await startNode({ app: programVersion(program), name: "bank", data, onNote() {}, ...options } as never);
@@ -79,7 +78,7 @@ test("of many changed objects all count, and a few are shown", async () => {
   const program = (version: number, upgraded: string): string => `class Seat { price = 1; }
     class Hall extends Service { static messages = {}; seats = new Map(Array.from({ length: 3_000 }, (_, i) => [i, new Seat()]));
       ${upgraded} }
-    exports.default = app({ version: ${version}, defaults: "${newestDefaults}" }).service("hall", () => new Hall());`;
+    exports.default = app({ version: ${version} }).service("hall", () => new Hall());`;
   const node = await startNode({ app: programVersion(program(1, "")), name: "hall", data: many, onNote() {} } as never);
   await node.stop();
   const raised = `upgraded() { for (const [key, seat] of this.seats) { seat.price++; this.seats.set(key, seat); } }`;

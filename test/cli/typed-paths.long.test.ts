@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, Folder, runArgs } from "../lib/harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { Desk } from "./desk-app.ts";
 
@@ -114,7 +113,7 @@ export class Poller extends Service {
   go() { this.opened.resolve(); }
   async poll() { await this.opened; this.turn.schedule(this.poll, "1 d"); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("poller", () => new Poller());`,
+export default app({ version: 1 }).service("poller", () => new Poller());`,
   );
   const node = folder.start(runArgs("poller.ts", "poller", "data"));
   await call(await node.url(), "/poller/begin");

@@ -25,7 +25,7 @@ export class Bank extends Service {
   private onRing() { this.rung++; }
 }
 export class Old extends Service { static readonly messages: Messages<Old> = {}; kept = "long ago"; }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank()).service("old", () => new Old());
+export default app({ version: 1 }).service("bank", () => new Bank()).service("old", () => new Old());
 `;
 
 const v2 = `import { app, Service, type Messages } from "maceken";
@@ -49,7 +49,7 @@ export class Bank extends Service {
   private onRing() { this.rung++; }
 }
 script(({ kept }) => kept);
-export default app({ version: 2, defaults: "${newestDefaults}", removed: ["old"] }).service("bank", () => new Bank()).service("audit", ({ bank }) => new Scripted(bank.total));
+export default app({ version: 2, removed: ["old"] }).service("bank", () => new Bank()).service("audit", ({ bank }) => new Scripted(bank.total));
 `;
 const accounts2 = `export class Account {
   balance = 0; #moves = 0; limit = this.balance * 10;

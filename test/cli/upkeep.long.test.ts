@@ -7,7 +7,6 @@ import { existsSync, readdirSync, readFileSync, statSync, truncateSync, writeFil
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 
@@ -37,7 +36,7 @@ export class Index extends Service {
   release() { for (const event of this.waiting.splice(0)) event.resolve(); }
   count() { return [Doc.lists.all().count(), Doc.lists.all().page().rows.length]; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("index", () => new Index()).keyed("docs/:id", Doc).outside(effects);
+export default app({ version: 1 }).service("index", () => new Index()).keyed("docs/:id", Doc).outside(effects);
 `;
 
 const ids = Array.from({ length: 8 }, (_, at) => `person${at}`);

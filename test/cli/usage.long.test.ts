@@ -7,7 +7,6 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { bankApp, Folder, type Ended } from "../lib/harness.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data"];
@@ -183,13 +182,9 @@ test("an app that does not load is told with the user's line", async () => {
     ["export default 7;\n", "MK_APP_INVALID", /not an app/],
     ["export const app = 7;\n", "MK_APP_INVALID", /no default export/],
     ["export default {{;\n", "MK_COMPILE_FAILED", /broken\.ts:1:1\d/],
+    [`import { app } from "maceken";\nexport default app({ version: 0 });\n`, "MK_APP_INVALID", /positive integer/],
     [
-      `import { app } from "maceken";\nexport default app({ version: 0, defaults: "${newestDefaults}" });\n`,
-      "MK_APP_INVALID",
-      /positive integer/,
-    ],
-    [
-      `import { app } from "maceken";\nexport default app({ version: 1, defaults: "${newestDefaults}" }).service("x", () => new Date() as never);\n`,
+      `import { app } from "maceken";\nexport default app({ version: 1 }).service("x", () => new Date() as never);\n`,
       "MK_SERVICE_INVALID",
       /Date/,
     ],

@@ -1,6 +1,5 @@
 /** For the tests of actions on many runs: jobs, failures and schedules, in keys and in a named service. */
 import { app, type Messages, ref, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Org extends Service {
   static readonly messages: Messages<Org> = { open: true, read: { readOnly: true } };
@@ -79,7 +78,7 @@ export class Desk extends Service {
   private bill() {}
 }
 
-export default app({ version: 1, defaults: newestDefaults })
+export default app({ version: 1 })
   .service("desk", () => new Desk())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket);

@@ -1,7 +1,6 @@
 /** A keyed app with a named service, and an ordinary node to talk with, for the tests of parts. */
 import type { TestContext } from "node:test";
 import { app, type Deferred, type Messages, partOf, ref, Rejection, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 export class Cart extends Service {
@@ -55,11 +54,11 @@ export class Cart extends Service {
 }
 
 export const carts = (version = 1) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .service("list", () => new Cart())
     .keyed(() => new Cart());
 
-export const outside = app({ version: 1, defaults: newestDefaults }).service("cart", () => new Cart());
+export const outside = app({ version: 1 }).service("cart", () => new Cart());
 
 /** A key of this part. */
 export function keyIn(index: number, count: number, prefix = "k"): string {

@@ -8,7 +8,6 @@ import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/base/part.js";
 import { type Machine, machinesOf } from "#maceken/node/discovery/machines-table.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { type Answer, isFinal, post } from "../lib/keyed-requests.ts";
@@ -24,7 +23,7 @@ export class Counter extends Service {
   spoil() { this.isSpoilt = true; }
   upgraded() { ${upgraded} }
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}" }).keyed(() => new Counter());
+export default app({ version: ${version} }).keyed(() => new Counter());
 `;
 // Classes are stored with the name of their module, which is relative to its package.
 for (const [name, text] of Object.entries({

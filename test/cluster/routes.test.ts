@@ -12,7 +12,6 @@ import { test } from "node:test";
 import { app, client, partOf, startNode } from "maceken";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post as postTo } from "../lib/post.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { upTo } from "../lib/services.ts";
@@ -204,7 +203,7 @@ test("a start with other parts than the data have is refused, and so are options
     [{ data: unused, part: "2/2" }, "MK_USAGE", /is not a part/],
     [{ data: unused, part: 1 }, "MK_USAGE", /is not a part/],
     [{ data: unused, parts: 2, part: "0/2" }, "MK_USAGE", /cannot be combined/],
-    [{ data: unused, parts: 2, app: app({ version: 1, defaults: newestDefaults }) }, "MK_USAGE", /no keyed services/],
+    [{ data: unused, parts: 2, app: app({ version: 1 }) }, "MK_USAGE", /no keyed services/],
     [{ data: unused, parts: 2, peers: { "carts.1": null } }, "MK_USAGE", /name of a part/],
   ];
   for (const [options, code, message] of cases)

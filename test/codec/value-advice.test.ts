@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { adviceForSent, adviceForStored } from "#maceken/codec/value-advice.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { app, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const engine = globalThis as any;
 const hasHelpers = "Iterator" in globalThis;
@@ -49,7 +48,7 @@ test("a loop over an iterator helper with an await inside gets that remedy", {
   skip: !hasHelpers && "this engine has no iterator helpers",
 }, async () => {
   await using system = await startSystem({
-    a: app({ version: 1, defaults: newestDefaults }).service("walker", () => new Walker()),
+    a: app({ version: 1 }).service("walker", () => new Walker()),
   });
   await assert.rejects(system.client("a/walker").walk(), { code: "MK_VALUE_NOT_PERSISTENT", remedy: collect });
 });

@@ -12,7 +12,6 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { hashOfFunction } from "#maceken/lists/rebuild/list-identity.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const reachedCache: string[] = [];
@@ -286,7 +285,7 @@ class Reader extends Service {
 /** The versions give a key different numbers of rows, so a count has to wait for the rebuild. */
 function rows(version: number) {
   Row.lists = { all: version % 2 === 1 ? list((_: Row) => ({ row: 1 })) : list((_: Row) => [{ row: 1 }, { row: 2 }]) };
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("reader", () => new Reader())
     .keyed("rows/:id", Row, { sleep: false });
 }

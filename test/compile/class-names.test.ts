@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { builds } from "../lib/builds.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -56,7 +55,7 @@ const shop = (classes: string, stored: string): string => `
     add() { this.goods.push(${stored}); }
     show() { return this.goods.map((each) => String(each)); }
   }
-  export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`;
+  export default app({ version: 1 }).service("shop", () => new Shop());`;
 const goods = (name: string): string => `
   const ${name} = class { static sold = 0; #price = 1; toString() { return "${name} " + this.#price; } };`;
 

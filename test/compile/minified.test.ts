@@ -6,14 +6,13 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { transformSync, type TransformOptions } from "esbuild";
 import type { MaceKenError } from "#maceken/base/error.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 const program = (shop: string): string => `
   import { app, Service } from "maceken";
   ${shop}
-  export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`;
+  export default app({ version: 1 }).service("shop", () => new Shop());`;
 
 const publicFields = program(`
   class Order { total = 0; pay(amount: number) { this.total += amount; return this.total; } }

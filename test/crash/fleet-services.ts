@@ -3,7 +3,6 @@
  * each channel, and is answered when it is home again. Each stage keeps what it needs to show every loss, repetition and disorder.
  */
 import { app, ref, Service, type App, type Deferred, type Messages, type Ref } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export interface StageState {
   readonly kind: "stage";
@@ -66,7 +65,7 @@ export class Stage extends Service {
 }
 
 export function fleetApp(name: string, next: string): App {
-  return app({ version: 1, defaults: newestDefaults }).service("stage", () => new Stage(name, next)) as unknown as App;
+  return app({ version: 1 }).service("stage", () => new Stage(name, next)) as unknown as App;
 }
 
 export function stateOfStage({ sent, received, home, passed, waiting, fired }: Stage): StageState {

@@ -1,7 +1,6 @@
 /** The workload for erasures and rebuilds: organisations with many tickets, each with a timer and rows in two lists. */
 import { type App, app, type Group, list, type Messages, ref, Service } from "maceken";
 import type { NodeState } from "#maceken/turn/state/node-state.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** The name of the organisation that is erased. Its titles contain it too, so that one search finds whatever is left of it. */
 export const erasedOrg = "doomed";
@@ -88,7 +87,7 @@ export class Ticket extends Service {
 
 export function keysApp(editionOfProcess: number): App {
   edition = editionOfProcess;
-  return app({ version: 1, defaults: newestDefaults })
+  return app({ version: 1 })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket) as unknown as App;

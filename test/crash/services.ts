@@ -15,7 +15,6 @@ import {
   type Outcome,
   type Ref,
 } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** Which of the numbered messages are treated how. */
 export const isRefused = (number: number): boolean => number % 7 === 0;
@@ -178,11 +177,11 @@ export class Third extends Service {
 export function appOf(name: string, print: Effects["print"]): App {
   const apps: Record<string, () => unknown> = {
     a: () =>
-      app({ version: 1, defaults: newestDefaults })
+      app({ version: 1 })
         .service("source", () => new Source())
         .outside({ print }),
-    b: () => app({ version: 1, defaults: newestDefaults }).service("sink", () => new Sink()),
-    c: () => app({ version: 1, defaults: newestDefaults }).service("third", () => new Third()),
+    b: () => app({ version: 1 }).service("sink", () => new Sink()),
+    c: () => app({ version: 1 }).service("third", () => new Third()),
   };
   return apps[name]!() as App;
 }

@@ -1,6 +1,5 @@
 /** The app of the campaign with sleeping keys: accounts of about 1 KB that count what happens to them, so that an audit can add it up. */
 import { type App, app, list, type Messages, ref, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export interface AccountReport {
   readonly added: number;
@@ -105,7 +104,7 @@ class Bank extends Service {
 }
 
 export function bankApp(version: number): App {
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("bank", () => new Bank())
     .keyed("accounts/:id", Account);
 }

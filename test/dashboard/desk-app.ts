@@ -1,6 +1,5 @@
 /** For the tests of the dashboard's tables: organisations with tickets and a list. The owners' kind has been renamed. */
 import { app, list, type Messages, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Team extends Service {
   static readonly messages: Messages<Team> = { open: true, leave: true };
@@ -51,7 +50,7 @@ export class Ticket extends Service {
   }
 }
 
-export const deskApp = app({ version: 1, defaults: newestDefaults })
+export const deskApp = app({ version: 1 })
   .keyed("orgs/:org", Team, { was: "teams/:org" })
   .keyed("orgs/:org/tickets/:id", Ticket);
 

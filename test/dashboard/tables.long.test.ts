@@ -8,7 +8,6 @@ import { after, test } from "node:test";
 import { app, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -85,8 +84,8 @@ test("pages have each key once, and a search takes any beginning of a path", asy
 test("keys without a kind, and those that have got one later, are paged and searched too", async () => {
   const names = ["ann", "ann@example.org", "ä", "b", ...Array.from({ length: 60 }, (_, i) => `k${i}`)];
   const apps = {
-    "": app({ version: 1, defaults: newestDefaults }).keyed((id) => new Note(id)),
-    notes: app({ version: 2, defaults: newestDefaults }).keyed("notes/:id", Note, { wasUnnamed: true }),
+    "": app({ version: 1 }).keyed((id) => new Note(id)),
+    notes: app({ version: 2 }).keyed("notes/:id", Note, { wasUnnamed: true }),
   };
   for (const [kind, each] of Object.entries(apps)) {
     await using other = await startNode({ ...settings, app: each as (typeof apps)[""], data: join(data, "notes") });

@@ -14,7 +14,6 @@ import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { copyDirectory } from "#maceken/log/reading/copy-directory.js";
 import { callControl } from "#maceken/node/operators/control-socket.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
@@ -34,7 +33,7 @@ test("a name that returns after the search stays, and a copy that the search doe
   const server = await PostgresServer.create({ fsync: "off" });
   const folder = scratchDirectory("backup-names");
   const log = `${server.url}?copies=1`;
-  const shop = app({ version: 1, defaults: newestDefaults }).service("shelf", () => new Shelf());
+  const shop = app({ version: 1 }).service("shelf", () => new Shelf());
   const node = await startNode({ app: shop, name: "shop", log, onNote() {} });
   t.after(async () => {
     await node.stop();

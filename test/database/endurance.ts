@@ -9,7 +9,6 @@ import { performance } from "node:perf_hooks";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { quantile } from "../../bench/lib/statistics.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Started } from "../lib/harness.ts";
 import { campaignOptions } from "../lib/campaign-command.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -47,7 +46,7 @@ export class Ledger extends Service {
   grow(megabytes: number) { for (let i = 0; i < megabytes * 128; i++) this.ballast.push({ text: String(i % 10).repeat(2 ** 13) }); return this.ballast.length; }
   pass(to: string, id: string) { ref<Ledger>(to + "/ledger").add(id); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("ledger", () => new Ledger());
+export default app({ version: 1 }).service("ledger", () => new Ledger());
 `,
 );
 

@@ -8,7 +8,6 @@ import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions, type ServerOptions } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { post as postTo } from "../lib/post.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
@@ -22,7 +21,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
     const taken = new Promise<void>((resolve) => (left = resolve));
     const notes: string[] = [];
     const node = (await startNode({
-      app: app({ version, defaults: newestDefaults }).service("counter", () => new UpgradedCounter()),
+      app: app({ version }).service("counter", () => new UpgradedCounter()),
       name,
       log: servers().url,
       http: "127.0.0.1:0",

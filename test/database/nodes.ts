@@ -12,7 +12,6 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { relay } from "#maceken/node/server/http-server.js";
 import { events, hears, listened, serve, shows } from "../browser/live-harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
@@ -31,7 +30,7 @@ export class Ledger extends Service {
   busy(ms: number) { for (const end = Date.now() + ms; Date.now() < end; ); return this.seen.push("busy"); }
   later(count: number) { for (let i = 0; i < count; i++) this.turn.schedule(this.add, 10, "later " + i); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("ledger", () => new Ledger());
+export default app({ version: 1 }).service("ledger", () => new Ledger());
 `;
 
 const withList = `import { app, list, Service } from "maceken";
@@ -47,7 +46,7 @@ export class Ticket extends Service {
   set(title: string) { this.title = title; }
   get() { return this.title; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });
+export default app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });
 `;
 
 export function testNodes(servers: () => PostgresPair): void {

@@ -17,7 +17,6 @@ import { parseLogUrl } from "#maceken/database/log-url.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { messagesTable } from "#maceken/postgres/messages.js";
 import { effectsTable } from "#maceken/postgres/transaction.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { call, Folder } from "../lib/harness.ts";
 import { findPostgres, PostgresServer, serverUser } from "../lib/postgres.ts";
@@ -161,7 +160,7 @@ describe("PgBouncer under load", { skip: !isHere && "PostgreSQL or PgBouncer is 
         await client.query(text, [mode, `[${number}]`]);
       });
       await using node = await startNode({
-        app: app({ version: 1, defaults: newestDefaults })
+        app: app({ version: 1 })
           .service("ledger", () => new Recorder())
           .service("database", () => new DatabaseMessages())
           .outside(postgresMessages(pool, { pollMs: 10 })),

@@ -8,7 +8,6 @@ import { pathToFileURL } from "node:url";
 import { app, type App, type Client, type Service } from "maceken";
 import { startSystem } from "maceken/testing";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
@@ -57,7 +56,7 @@ test("services of a node change together", async () => {
 
 test("a long job lets others have their turn", async () => {
   const { Sales } = (await import(pathToFileURL(join(folder, "import.ts")).href)) as { Sales: new () => Service };
-  const demo = app({ version: 1, defaults: newestDefaults }).service("sales", () => new Sales());
+  const demo = app({ version: 1 }).service("sales", () => new Sales());
   const { node } = await started(demo, { name: "demo" });
   const sales = node.client("sales") as unknown as Client<{ load(amounts: number[]): void; total(): number }>;
   const [, total] = await Promise.all([sales.load(Array.from({ length: 50_000 }, () => 1)), sales.total()]);

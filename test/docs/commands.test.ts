@@ -11,7 +11,6 @@ import { pathToFileURL } from "node:url";
 import type { App } from "maceken";
 import { parseCommand } from "#maceken/cli/command/parse.js";
 import { commands } from "#maceken/cli/commands.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { codeBlocks, documents, readDocument } from "../lib/markdown.ts";
@@ -98,7 +97,7 @@ class ShownOrders extends Service {
   total() { return this.orders.size; }
 }
 class ShownKey extends Service {}
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new ShownBank()).service("orders", () => new ShownOrders())
+export default app({ version: 1 }).service("bank", () => new ShownBank()).service("orders", () => new ShownOrders())
   .keyed("orgs/:org", ShownKey).keyed("orgs/:org/tickets/:id", ShownKey).keyed("line-items/:id", ShownKey);
 `;
 

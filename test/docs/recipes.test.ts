@@ -15,7 +15,6 @@ import { startSystem } from "maceken/testing";
 import { selfSignedCertificate } from "#maceken/transport/certificate-node.js";
 import sameOrder from "../../examples/same-order/maceken.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -118,7 +117,7 @@ test("an order without goods is refunded once, also where no answer came, and on
     paid.push(`${what} ${id}`);
     return `of ${id}`;
   };
-  const warehouse = app({ version: 1, defaults: newestDefaults }).service("stock", () => new Stock());
+  const warehouse = app({ version: 1 }).service("stock", () => new Stock());
   await using system = await startSystem({ home: await appOf("undo/shop"), warehouse }, { effects: { home: { pay } } });
   const shop = system.client("home/shop");
   assert.equal(await shop.buy("1", "ann", 5), "sold");

@@ -8,13 +8,12 @@ import { test } from "node:test";
 import { app, Rejection, type Duration } from "maceken";
 import { startSystem } from "maceken/testing";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { type Anything, appOf, folder, moduleOf } from "./recipe-modules.ts";
 
 /** A node "a" with a kind for each of these classes. */
 async function startKinds(classes: Record<string, unknown>): Promise<Anything> {
-  let a: Anything = app({ version: 1, defaults: newestDefaults, failure: "hold" });
+  let a: Anything = app({ version: 1, failure: "hold" });
   for (const [kind, Class] of Object.entries(classes)) a = a.keyed(`${kind}/:id`, Class);
   return await startSystem({ a });
 }
@@ -45,7 +44,7 @@ async function startQueuePatterns(): Promise<Anything> {
   const { Run } = await moduleOf("from-a-queue/run");
   const { Queue } = await moduleOf("from-a-queue/queue");
   const { Report } = await moduleOf("from-a-queue/report");
-  const a = (app({ version: 1, defaults: newestDefaults, failure: "hold" }) as Anything)
+  const a = (app({ version: 1, failure: "hold" }) as Anything)
     .keyed("drafts/:id", Draft)
     .keyed("runs/:id", Run)
     .service("queue", () => new Queue())

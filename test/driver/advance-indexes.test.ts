@@ -15,7 +15,6 @@ import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { countKeyOf, isRowKey } from "#maceken/lists/rows/row-entries.js";
 import { groupOfRow } from "#maceken/lists/rows/row-format.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { firstSeedOf } from "../lib/seed.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
@@ -109,8 +108,7 @@ class Booth extends Service<typeof effects> {
   }
 }
 
-const hallsOf = (version: number) =>
-  app({ version, defaults: newestDefaults, missingMethods: "dead-letters" }).keyed("halls/:hall", Hall);
+const hallsOf = (version: number) => app({ version, missingMethods: "dead-letters" }).keyed("halls/:hall", Hall);
 const fairOf = (version: number) =>
   hallsOf(version).keyed("halls/:hall/booths/:id", Booth, { needsOwner: false }).outside(effects);
 const halls = ["halls.--east", "halls.--west"];

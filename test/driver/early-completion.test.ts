@@ -10,7 +10,6 @@ import { enoughMemory } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programExports } from "../lib/program-version.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
@@ -34,7 +33,7 @@ const base = `const { app, effect, persistent, Service, volatile } = require("ma
     close() { this.turn.erase(); }
     look() { return this.cache.set(0, this.n).size; }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed("stalls/:id", Stall).outside({ weigh: effect(async () => null, { concurrency: 3 }) });`;
+  exports.default = app({ version: 1 }).keyed("stalls/:id", Stall).outside({ weigh: effect(async () => null, { concurrency: 3 }) });`;
 
 const programWith = (...edits: (readonly [string, string])[]) =>
   programExports(edits.reduce((text, edit) => text.replace(...edit), base));

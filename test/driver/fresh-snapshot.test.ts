@@ -10,7 +10,6 @@ import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { newestSnapshot } from "#maceken/log/reading/snapshot-reader.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
 
@@ -18,10 +17,7 @@ const manyObjects = () => Array.from({ length: 100_000 }, (_, i) => ({ i }));
 const put = script(({ kept }, n) => void (kept.n = n));
 
 test("the snapshot for a backup does not join one that began before the last turn", async () => {
-  const shelf = app({ version: 1, defaults: newestDefaults }).service(
-    "shelf",
-    () => new Scripted({ n: 0, bulk: manyObjects() }),
-  );
+  const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 0, bulk: manyObjects() }));
   const { node, data } = await started(shelf, { name: "shop", audit: "off" });
   const { driver, kernel } = nodeInternals(node);
   await node.client("shelf").run(put, 1);

@@ -17,7 +17,6 @@ import { FollowerMemory } from "#maceken/driver/follower-memory.js";
 import { memoryLimits } from "#maceken/node/process/memory-limits.js";
 import { collectGarbage, engineHeap } from "#maceken/node/process/engine-heap.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { started } from "../lib/started-node.ts";
 
 class Item {
@@ -68,7 +67,7 @@ class Shop extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults }).service("shop", () => new Shop());
+const shop = app({ version: 1 }).service("shop", () => new Shop());
 
 async function begin(name: string) {
   const { node, data: directory } = await started(shop, { name, audit: "off" });

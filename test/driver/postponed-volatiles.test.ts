@@ -30,7 +30,7 @@ const base = `const { app, direct, effect, list, Service, volatile } = require("
     lift() { this.report(); }
     report() { exports.seen.push(this.look()); }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}", parts: false }).keyed("crates/:id", Crate)
+  exports.default = app({ version: 1, parts: false }).keyed("crates/:id", Crate)
     .outside({ weigh: effect(async () => null) }).metrics({ items: (all) => all["crates.--3"].count });`;
 
 type Edit = readonly [string, string];

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 
@@ -35,7 +34,7 @@ class Pin extends Service {
   }
 }
 
-const office = app({ version: 1, defaults: newestDefaults })
+const office = app({ version: 1 })
   .service("board", () => new Board())
   .keyed("pins/:id", Pin);
 const folder = new Folder();

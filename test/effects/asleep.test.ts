@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, effect, type Messages, Service } from "#maceken/index.js";
 import { countKept } from "#maceken/observe/kept-copies.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const fax = effect(async () => {}, { markStarts: true });
@@ -21,7 +20,7 @@ class Office extends Service<{ fax: typeof fax }> {
   }
 }
 
-const withoutEffects = () => app({ version: 1, defaults: newestDefaults }).keyed("offices/:id", Office);
+const withoutEffects = () => app({ version: 1 }).keyed("offices/:id", Office);
 const office = (id: string): string => nameOfPath(["offices", id]);
 const startPost = () => new KernelOnFiles(withoutEffects().outside({ fax }), { sleepsNow: () => true, audit: "off" });
 

@@ -4,7 +4,6 @@ import { renameSync } from "node:fs";
 import { test } from "node:test";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 import { started, type StartedNode } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -50,7 +49,7 @@ class Org extends Service<typeof effects> {
   }
 }
 
-const orgs = app({ version: 1, defaults: newestDefaults }).keyed("orgs/:org", Org).outside(effects);
+const orgs = app({ version: 1 }).keyed("orgs/:org", Org).outside(effects);
 type Run = StartedNode<any>;
 const orgOf = (run: Run, org: string): any => (run.node as any).client("orgs")(org);
 

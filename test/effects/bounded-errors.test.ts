@@ -6,7 +6,6 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { FinishingAllowance } from "#maceken/driver/finishing-allowance.js";
 import { commandTable } from "#maceken/node/operators/command-table.js";
 import { storedReader } from "#maceken/node/operators/control-commands.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles, type KernelSetting } from "../lib/kernel-on-files.ts";
 
 class Feed extends Service {
@@ -22,7 +21,7 @@ class Feed extends Service {
 }
 
 function nodeWith(count: number, setting: KernelSetting = {}) {
-  const feeds = app({ version: 1, defaults: newestDefaults })
+  const feeds = app({ version: 1 })
     .keyed("feeds/:id", Feed, { history: "1 d" })
     .outside({ push: effect(async () => {}), mail: effect(async () => {}) });
   const node = new KernelOnFiles(feeds, { audit: "off", ...setting });

@@ -1,7 +1,6 @@
 /** Keys whose loops count for ever, while their effects fail at random. Each notes any value that is missing, doubled or out of order. */
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const effects = {
   count: effect(
@@ -44,6 +43,6 @@ class Loop extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults })
+export default app({ version: 1 })
   .keyed(() => new Loop())
   .outside(effects);

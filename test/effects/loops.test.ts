@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type EffectContext, Rejection } from "maceken";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { effects, Reader, readers, upTo } from "./reader.ts";
 
 /** The fake counts, and is silent before the value `silentAt` until it is aborted. */
@@ -97,10 +96,7 @@ for (const parts of [1, 2])
     system.crash("node");
     await system.advance("1 h");
     assert.deepEqual(fake.begun, [0], "a start runs no effect whose loop is busy");
-    await system.upgrade(
-      "node",
-      app({ version: 2, defaults: newestDefaults }).keyed("readers/:id", Reader).outside(effects),
-    );
+    await system.upgrade("node", app({ version: 2 }).keyed("readers/:id", Reader).outside(effects));
     await system.advance("4 d");
     assert.deepEqual(await answer, upTo(4));
     assert.deepEqual(fake.begun, [0, 1, 2, 3, 4]);

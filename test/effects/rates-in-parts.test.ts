@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, partOf, Service } from "maceken";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
 import { assertRate } from "./rate-judge.ts";
@@ -30,7 +29,7 @@ class Desk extends Service<ReturnType<typeof effectsWith>> {
 
 async function officeOf(count: number, per: number, parts: number, options: object = {}, fails = () => false) {
   const effects = effectsWith({ rate: { count, per }, ...options });
-  const office = app({ version: 1, defaults: newestDefaults }).keyed("desks/:id", Desk).outside(effects);
+  const office = app({ version: 1 }).keyed("desks/:id", Desk).outside(effects);
   const starts: number[] = [];
   const print = async (): Promise<void> => {
     starts.push(system.now());

@@ -1,6 +1,5 @@
 /** A service with loops of each shape over an effect that yields. */
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** What the generators of this process have done. */
 export const generators = { open: 0, begun: [] as string[] };
@@ -121,6 +120,6 @@ export class Reader extends Service<typeof effects> {
   }
 }
 
-export const readers = app({ version: 1, defaults: newestDefaults }).keyed("readers/:id", Reader).outside(effects);
+export const readers = app({ version: 1 }).keyed("readers/:id", Reader).outside(effects);
 
 export const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at + 1);

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { generators, Reader, readers, upTo } from "./reader.ts";
@@ -103,7 +102,7 @@ class Job extends Service<typeof effects> {
   }
 }
 
-const jobs = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+const jobs = app({ version: 1, failure: "hold" })
   .service("job", () => new Job())
   .outside(effects);
 

@@ -7,7 +7,6 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder } from "../lib/harness.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { until } from "../lib/until.ts";
@@ -28,7 +27,7 @@ export class Desk extends Service {
   send(numbers: string[]) { for (const to of numbers) void this.turn.outside("sendFax", to); }
 }
 export class Office extends Desk { constructor(_id: string) { super(); } }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => new Desk()).keyed("offices/:id", Office).outside({ sendFax });
+export default app({ version: 1 }).service("desk", () => new Desk()).keyed("offices/:id", Office).outside({ sendFax });
 `;
 }
 

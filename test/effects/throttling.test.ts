@@ -5,7 +5,6 @@ import { app, effect, type EffectContext, type Messages, Service, Throttled } fr
 import { startSystem } from "maceken/testing";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { NodeStatus } from "#maceken/node/operators/node-status.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
@@ -33,7 +32,7 @@ class Office extends Service<typeof effects> {
   }
 }
 
-const post = app({ version: 1, defaults: newestDefaults }).keyed("offices/:id", Office).outside(effects);
+const post = app({ version: 1 }).keyed("offices/:id", Office).outside(effects);
 
 for (const only of [undefined, "key"] as const)
   for (const crashes of [false, true])

@@ -5,7 +5,6 @@ import { app, effect, type EffectContext, type Messages, Rejection, Service } fr
 import { check } from "maceken/check";
 import { always, call, eventually, simulate, sometimes, world, type WorldOptions, type WorldView } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const effects = {
   think: effect(async function* (): AsyncGenerator<string> {}),
@@ -33,7 +32,7 @@ class Chat extends Service<typeof effects> {
 }
 
 const nodes = {
-  a: app({ version: 1, defaults: newestDefaults })
+  a: app({ version: 1 })
     .service("chat", () => new Chat())
     .outside(effects),
 };

@@ -13,7 +13,6 @@ import { Bank } from "../../examples/marketplace/bank/bank.ts";
 import { parcelsOf } from "../../examples/marketplace/properties.ts";
 import { smallWorld } from "../../examples/marketplace/small-world.ts";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { checkedWorlds } from "./checked-worlds.ts";
 import { explore } from "./explore.ts";
 
@@ -104,8 +103,7 @@ describe("the small marketplace", () => {
       super.deposit(to, 1);
     }
   }
-  const bankOf = (Kind: new () => Bank) =>
-    app({ version: 1, defaults: newestDefaults }).service("bank", () => new Kind());
+  const bankOf = (Kind: new () => Bank) => app({ version: 1 }).service("bank", () => new Kind());
   const withProperty = (property: Property) =>
     Object.assign(Object.create(WorldDefinition.prototype) as WorldDefinition, smallWorld(), {
       properties: [property],

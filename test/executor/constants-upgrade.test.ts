@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -20,7 +19,7 @@ const program = (statics: string, rates = "{ full: 19 }"): string => `
     full() { return this.rates.full; }
     hasRates() { return this.rates === rates; }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => new Desk());`;
+  exports.default = app({ version: 1 }).service("desk", () => new Desk());`;
 
 const open = program(`static Open = new Status("open");`);
 

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripTypes } from "#maceken/compile/text/strip-types.js";
 import { builds } from "../lib/builds.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -35,7 +34,7 @@ function program({ members = "", statements = "", before = "", base = "" }: Vers
       change(name, value) { for (const each of [this, ...this.orders]) if (value === "deleted") delete each[name]; else each[name] = value; }
       shown(name) { return [this, ...this.orders].map((each) => name in each ? each[name] : "missing"); }
     }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop(5));`;
+    exports.default = app({ version: 1 }).service("shop", () => new Shop(5));`;
 }
 
 /** Modules in which a class declares a field are certainly not the work of an old compiler. */
@@ -160,7 +159,7 @@ test("in TypeScript: declared fields, and parameter properties", () => {
         constructor(${parameters}) { super(); ${statements} }
         shown(): unknown { return [(this as any).revenue, (this as any).owner]; }
       }
-      exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`.replace(
+      exports.default = app({ version: 1 }).service("shop", () => new Shop());`.replace(
         /^import.*$/m,
         'const { app, Service } = require("maceken");',
       ),

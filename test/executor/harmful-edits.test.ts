@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MaceKenError } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
@@ -21,7 +20,7 @@ function appOf(given: string | Version): ReturnType<typeof programVersion> {
   const { bank, before = "", version = 1, isKeyed = false } = typeof given === "string" ? { bank: given } : given;
   return programVersion(`const { volatile } = require("maceken"); ${before}
     class Bank extends Service { ${bank} }
-    exports.default = app({ version: ${version}, defaults: "${newestDefaults}" })${isKeyed ? ".keyed(" : `.service("bank", `}() => new Bank())
+    exports.default = app({ version: ${version} })${isKeyed ? ".keyed(" : `.service("bank", `}() => new Bank())
       .outside(typeof effects === "undefined" ? {} : effects);`);
 }
 

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { canRetry } from "#maceken/turn/work/letter-view.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
 
@@ -21,7 +20,7 @@ const program = (order: string, more = ""): string => `
     ${more}
     async order(item, price, who) {${order}}
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`;
+  exports.default = app({ version: 1 }).service("shop", () => new Shop());`;
 
 const workflow = `
   const { fee, parts } = await this.reserve(item);

@@ -7,7 +7,6 @@ import { describe, it } from "node:test";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { loadFrom } from "../lib/kernel-world/plain-disk.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
@@ -20,7 +19,7 @@ function appOf(item: string, count = 2, version = 1): ReturnType<typeof programV
       add() { this.items[0].add(); }
       read() { return [this.items[0].read(), this.items.at(-1).read()]; }
     }
-    exports.default = app({ version: ${version}, defaults: "${newestDefaults}" }).service("bank", () => new Bank());`);
+    exports.default = app({ version: ${version} }).service("bank", () => new Bank());`);
 }
 
 const counter = (field: string, first = 0): string =>

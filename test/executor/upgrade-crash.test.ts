@@ -7,7 +7,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -24,7 +23,7 @@ const v1 = `
     onTimer() { this.fired = (this.fired ?? 0) + 1; }
   }
   class Gone extends Service { items = []; }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("source", () => new Source()).service("gone", () => new Gone());`;
+  exports.default = app({ version: 1 }).service("source", () => new Source()).service("gone", () => new Gone());`;
 
 const v2 = `
   class Item { double = this.n * 2; constructor(n) { this.n = n; } }
@@ -40,7 +39,7 @@ const v2 = `
     born() { this.turn.schedule(this.later, 100); }
     later() { this.done = (this.done ?? 0) + 1; }
   }
-  exports.default = app({ version: 2, defaults: "${newestDefaults}", removed: ["gone"] }).service("source", () => new Source()).service("fresh", ({ source }) => new Fresh(source));`;
+  exports.default = app({ version: 2, removed: ["gone"] }).service("source", () => new Source()).service("fresh", ({ source }) => new Fresh(source));`;
 
 interface Strike {
   readonly boundary: number;

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { isMarked } from "../lib/marks.ts";
 import { script } from "../lib/services.ts";
 import { TestWorld, codeOf, type TestNode } from "../lib/test-world.ts";
@@ -14,7 +13,7 @@ import { programVersion, type Modules } from "../lib/program-version.ts";
 
 const service = (body: string, options = "{ version: 1 }", name = "Bank"): string => `
   class ${name} extends Service { ${body} }
-  exports.default = app({ defaults: "${newestDefaults}", ...${options} }).service("bank", () => new ${name}());`;
+  exports.default = app({ ...${options} }).service("bank", () => new ${name}());`;
 
 /** A node that has run these versions, one after the other. */
 function node(...versions: (string | Modules)[]): { test: TestWorld; a: TestNode } {
@@ -332,8 +331,8 @@ describe("classes that are gone", () => {
   it("do not matter when only a removed service holds them", () => {
     const { a } = node(
       `class Gone extends Service { old = new (class Old { #p = 1; })(); }
-       exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("gone", () => new Gone()).service("bank", () => new Counter());`,
-      `exports.default = app({ version: 2, defaults: "${newestDefaults}", removed: ["gone"] }).service("bank", () => new Counter());`,
+       exports.default = app({ version: 1 }).service("gone", () => new Gone()).service("bank", () => new Counter());`,
+      `exports.default = app({ version: 2, removed: ["gone"] }).service("bank", () => new Counter());`,
     );
     assert.equal(a.value("bank.add"), 1);
     assert.deepEqual([...a.kernel.state.services.keys()], ["bank"]);
@@ -349,7 +348,7 @@ describe("services that come and go", () => {
   // Not `Idle`: a version that removes the service lacks its class too.
   const second = "class Two extends Service {}";
   const two = `${first} ${second}
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("one", () => new One()).service("two", () => new Two());`;
+    exports.default = app({ version: 1 }).service("one", () => new One()).service("two", () => new Two());`;
 
   it("what is there is upgraded before what is new is made, and all of it is one turn", () => {
     const { a } = node(
@@ -357,7 +356,7 @@ describe("services that come and go", () => {
       `
       class One extends Service { log = []; upgraded(from) { this.log.push("upgraded " + from); } restarted() { this.log.push("restarted"); } }
       class Three extends Service { constructor(one) { super(); one.log.push("three made"); } born() { this.wasBorn = true; } upgraded() { throw new Error("new"); } restarted() { this.again = true; } }
-      exports.default = app({ version: 2, defaults: "${newestDefaults}", removed: ["two"] }).service("one", () => new One()).service("three", ({ one }) => new Three(one));`,
+      exports.default = app({ version: 2, removed: ["two"] }).service("one", () => new One()).service("three", ({ one }) => new Three(one));`,
     );
     assert.deepEqual(a.service<any>("one").log, ["one", "upgraded 1", "three made", "restarted"]);
     assert.deepEqual({ ...a.service<object>("three") }, { wasBorn: true });
@@ -368,7 +367,7 @@ describe("services that come and go", () => {
   it("without a new version they neither come nor go", () => {
     const { a } = node(two);
     const one = (options: string): string =>
-      `${first} exports.default = app({ defaults: "${newestDefaults}", ...${options} }).service("one", () => new One());`;
+      `${first} exports.default = app({ ...${options} }).service("one", () => new One());`;
     refused(
       a,
       one(`{ version: 1, removed: ["two"] }`),
@@ -395,7 +394,7 @@ describe("services that come and go", () => {
       refused(
         a,
         `class One extends Service { log = []; extra = 1; ${body} } ${second}
-        exports.default = app({ version: 2, defaults: "${newestDefaults}" }).service("one", () => new One()).service("two", () => new Two()).service("late", () => new Scripted(null, ${throwNever}));`,
+        exports.default = app({ version: 2 }).service("one", () => new One()).service("two", () => new Two()).service("late", () => new Scripted(null, ${throwNever}));`,
         two,
         "MK_UPGRADE_FAILED",
         message,
@@ -428,7 +427,7 @@ describe("pending work whose method is gone", () => {
       wait() { return "waited"; }
       onTimer() {} onTick() {} onOutcome(outcome) { this.outcomes.push(outcome.value); }
     }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank());`;
+    exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
   const without = (options: string): string =>
     v1
       .replace("onTimer() {} onTick() {} onOutcome(outcome) { this.outcomes.push(outcome.value); }", "")
@@ -502,7 +501,7 @@ describe("pending work whose method is gone", () => {
         begin() { for (const each of ${JSON.stringify(names)}) this.turn.schedule(this[each], 1000); for (let i = 0; i < 3; i++) this.turn.schedule(this.step0, 1000); this.turn.send(this.heard); }
         ${methods}
       }
-      exports.default = app({ defaults: "${newestDefaults}", ...${options} }).service("bank", () => new Bank());`;
+      exports.default = app({ ...${options} }).service("bank", () => new Bank());`;
     const v1 = source(
       `${names.map((name) => `${name}() {}`).join(" ")} heard() { throw new Error("not today"); }`,
       "{ version: 1 }",
@@ -540,10 +539,10 @@ describe("pending work whose method is gone", () => {
 describe("an app's options", () => {
   it("are checked", async () => {
     const { app } = await import("#maceken/index.js");
-    assert.throws(() => app({ version: 2, defaults: newestDefaults, removed: "old" as never }), {
+    assert.throws(() => app({ version: 2, removed: "old" as never }), {
       code: "MK_APP_INVALID",
     });
-    assert.throws(() => app({ version: 2, defaults: newestDefaults, missingMethods: "drop" as never }), {
+    assert.throws(() => app({ version: 2, missingMethods: "drop" as never }), {
       code: "MK_APP_INVALID",
     });
   });

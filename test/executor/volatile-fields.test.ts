@@ -5,7 +5,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -21,7 +20,7 @@ const program = (body: string): string => `
     write() { this.count++; if (this.made) this.made.n += 100; }
     seen() { return [this.made?.n, this.#hidden?.n, Object.keys(this)]; }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop(5));`;
+  exports.default = app({ version: 1 }).service("shop", () => new Shop(5));`;
 
 const ways: Record<string, string> = {
   "declared by the class": "made = volatile(() => now()); #hidden = volatile(() => now());",

@@ -11,7 +11,7 @@ import { programVersion } from "../lib/program-version.ts";
 const version = (number: number, bank: string, more = "", services = ""): string => `
   ${more}
   class Bank extends Service { ${bank} }
-  exports.default = app({ version: ${number}, defaults: "${newestDefaults}" }).service("bank", () => new Bank())${services};`;
+  exports.default = app({ version: ${number} }).service("bank", () => new Bank())${services};`;
 
 const accounts = `accounts = new Map([["ann", 5]]);
   static messages = { put: true, read: true, ring: true, wait: true };

@@ -8,7 +8,6 @@ import { test } from "node:test";
 import { app, startNode } from "#maceken/index.js";
 import type { NodeDisk as NodeDiskType } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { until } from "../lib/until.ts";
@@ -16,7 +15,7 @@ import { Clock, script, Scripted } from "../lib/services.ts";
 
 const root = scratchDirectory("clock");
 
-const clockApp = app({ version: 1, defaults: newestDefaults })
+const clockApp = app({ version: 1 })
   .service("clock", () => new Clock())
   .service("timers", () => new Scripted({ count: 0, fired: [] }));
 const clockOf = (node: TestNode): Clock => node.service<Clock>("clock");

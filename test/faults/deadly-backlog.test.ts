@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/random.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
@@ -76,7 +75,7 @@ class Works extends Service<typeof effects> {
   }
 }
 
-const worksApp = app({ version: 1, defaults: newestDefaults })
+const worksApp = app({ version: 1 })
   .service("works", () => new Works())
   .outside(effects) as unknown as AppDefinition;
 

@@ -11,7 +11,6 @@ import { effectReport } from "#maceken/observe/state/effects.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { Supervised } from "../lib/supervised.ts";
 import { shops } from "../sim/worlds.ts";
@@ -55,7 +54,7 @@ export class Shop extends Service<typeof effects> {
   add(): number { return ++this.count; }
   look(): unknown { return { failed: this.failed, printed: this.printed.toSorted((a, b) => a - b) }; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).outside(effects);
+export default app({ version: 1 }).service("shop", () => new Shop()).outside(effects);
 `;
 
 for (const [how, slip] of Object.entries(slips)) {

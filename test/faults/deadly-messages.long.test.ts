@@ -9,7 +9,6 @@ import { app, ref, Service, type Messages, type Outcome } from "#maceken/index.j
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { longRunMs } from "#maceken/kernel/contract/crash-note.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/random.ts";
@@ -102,7 +101,7 @@ class Tool extends Service<typeof effects> {
   }
 }
 
-const toolApp = app({ version: 1, defaults: newestDefaults })
+const toolApp = app({ version: 1 })
   .service("tool", () => new Tool())
   .outside(effects) as unknown as AppDefinition;
 const logOf = (node: TestNode): string[] => node.service<Tool>("tool").log;
@@ -335,7 +334,7 @@ test("F17: what is due right after a stop in order, or after birth, is noticed a
   }
   const c = test.node(
     "c",
-    app({ version: 1, defaults: newestDefaults })
+    app({ version: 1 })
       .service("tool", () => new Stillborn())
       .outside(effects),
   );

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { Lists } from "#maceken/lists/lists.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 /** The sample of a start takes every second key of so many, so only a rebuild runs the function for the odd ones. */
@@ -62,10 +61,7 @@ function filledShop() {
     died.count++;
     world.world.crash(node, "all");
   };
-  const node = world.node(
-    "mall",
-    app({ version: 1, defaults: newestDefaults }).keyed("shops/:shop", Shop).keyed("shops/:shop/goods/:id", Good),
-  );
+  const node = world.node("mall", app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/goods/:id", Good));
   world.pass(50);
   const call = (method: string) => {
     const request = world.world.request(node.node, { service: "shops.--a", method, args: [] });

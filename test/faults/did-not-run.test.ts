@@ -19,7 +19,6 @@ import {
 import { idOf } from "#maceken/heap/objects/mark.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 
@@ -199,7 +198,7 @@ class FinalCaller extends Service {
 
 type Way = Exclude<keyof Till, keyof Service | "paid" | "isOpen" | "answer" | "open">;
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
   .service("relay", () => new Relay())

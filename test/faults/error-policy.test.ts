@@ -20,7 +20,6 @@ import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Counter, declaring } from "../lib/services.ts";
 import { codeOf, TestNode, TestWorld } from "../lib/test-world.ts";
 
@@ -98,7 +97,7 @@ class Desk extends Service<typeof effects> {
   }
 }
 
-const deskApp = app({ version: 1, defaults: newestDefaults })
+const deskApp = app({ version: 1 })
   .service("desk", () => new Desk())
   .service("annexe", () => new Desk())
   .outside(effects) as unknown as AppDefinition;
@@ -401,10 +400,7 @@ class Depot extends Service {
   }
 }
 
-const depotApp = app({ version: 1, defaults: newestDefaults }).service(
-  "depot",
-  () => new Depot(),
-) as unknown as AppDefinition;
+const depotApp = app({ version: 1 }).service("depot", () => new Depot()) as unknown as AppDefinition;
 
 function depots(limits?: Partial<KernelLimits>): {
   readonly test: TestWorld;
@@ -550,7 +546,7 @@ describe('a failure with `failure: "hold"`', () => {
     const test = new TestWorld();
     const node = test.node(
       "b",
-      app({ version: 1, defaults: newestDefaults, failure: "hold" }).service("depot", () => new Depot()),
+      app({ version: 1, failure: "hold" }).service("depot", () => new Depot()),
     );
     test.pass(100);
     isBroken = true;
@@ -606,7 +602,7 @@ class Post extends Service {
 }
 
 const postApp = (names: readonly string[]): AppDefinition => {
-  let made = app({ version: names.length, defaults: newestDefaults });
+  let made = app({ version: names.length });
   for (const name of names) made = made.service(name, () => new Post()) as never;
   return made as unknown as AppDefinition;
 };
@@ -616,7 +612,7 @@ it("a call that may wait for an operator needs a bound if it keeps others waitin
     const Till = declaring(Counter, { messages: { addLater: true }, exclusive });
     return new TestWorld().node(
       "a",
-      app({ version: 1, defaults: newestDefaults, failure: "hold" }).service("till", () => new Till()),
+      app({ version: 1, failure: "hold" }).service("till", () => new Till()),
     );
   };
   assert.throws(() => start(true), { code: "MK_SERVICE_INVALID", message: /Declared\.addLater would keep the other/ });

@@ -8,7 +8,6 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Rejection, Service, type Messages, type Outcome } from "#maceken/index.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effects = { charge: ([who]: [who: string]) => who, hang: (_: []) => {} };
@@ -65,7 +64,7 @@ interface Town {
 
 function town(limits?: Partial<KernelLimits>): Town {
   const test = new TestWorld();
-  const shops = app({ version: 1, defaults: newestDefaults })
+  const shops = app({ version: 1 })
     .service("shop", () => new Shop())
     .outside(effects);
   const a = test.node("a", shops, ["b"], limits);

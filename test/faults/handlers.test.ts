@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { app, MaceKenError, ref, Rejection, Service, watch, type Messages, type Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { encodeArguments, outcomePayload } from "#maceken/turn/state/payload.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { helloFrame, messageFrame, requestPayload } from "../lib/written.ts";
 import { appOf, Clock, Counter, Recorder, Relay, script, Scripted } from "../lib/services.ts";
@@ -15,7 +14,7 @@ import { appOf, Clock, Counter, Recorder, Relay, script, Scripted } from "../lib
 const labels = { label: ([item]: [item: string]) => item };
 
 const deskApp = () =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .service("desk", () => new Recorder())
     .service("relay", () => new Relay())
     .service("clock", () => new Clock())
@@ -130,7 +129,7 @@ class Boaster extends Service {
 
 test("F16, F26: an error that is too long for whoever asked, or has what no message carries, arrives shortened; nothing is held up by it", () => {
   const test = new TestWorld();
-  const boaster = () => app({ version: 1, defaults: newestDefaults }).service("boaster", () => new Boaster());
+  const boaster = () => app({ version: 1 }).service("boaster", () => new Boaster());
   const limits = { retryDelaysMs: [1], maxMessageBytes: 300 };
   const a = test.node("a", boaster(), ["b"], limits);
   const b = test.node("b", boaster(), [], limits);

@@ -8,7 +8,6 @@ import { describe, it } from "node:test";
 import { app, type Deferred, type MaceKenError, ref, Service, type Messages, type Reply } from "#maceken/index.js";
 import { statusOf } from "#maceken/node/http/http-errors.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 
 type Refusal = "isGuarded" | "isDeferred" | "isUnknown" | "failsLater";
@@ -98,7 +97,7 @@ class Till extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
   .keyed(() => new Till());
@@ -184,7 +183,7 @@ class Account extends Service {
 }
 
 it("a chain of forwards through parts and sleeping keys runs once, if one of its links has paid", async () => {
-  const bank = app({ version: 1, defaults: newestDefaults }).keyed("accounts/:id", Account);
+  const bank = app({ version: 1 }).keyed("accounts/:id", Account);
   await using system = await startSystem({ bank }, { parts: { bank: 4 } });
   const names = ["ann", "bob", "cyd", "dan"];
   for (const name of names) await system.client("bank/accounts")(name).open();

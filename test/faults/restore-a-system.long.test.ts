@@ -11,7 +11,6 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { attentionOf } from "#maceken/node/operators/attention.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
@@ -28,7 +27,7 @@ class Stock extends Service {
   readonly reserved = new Map<string, { cents: number }>();
   reserve(id: string, cents: number) { this.reserved.set(id, { cents }); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("stock", () => new Stock());
+export default app({ version: 1 }).service("stock", () => new Stock());
 `;
 const billing = `import { app, effect, Service, type EffectContext } from "maceken";
 const effects = {
@@ -45,7 +44,7 @@ class Billing extends Service<typeof effects> {
     this.charged.set(id, { cents });
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("billing", () => new Billing()).outside(effects);
+export default app({ version: 1 }).service("billing", () => new Billing()).outside(effects);
 `;
 const names = ["orders", "stock", "billing"] as const;
 type Name = (typeof names)[number];

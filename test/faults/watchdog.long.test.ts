@@ -8,7 +8,6 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { turnTooLongExitCode } from "#maceken/node/watching/watchdog.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, withoutSlowTurns, type Ended, type Started, runArgs } from "../lib/harness.ts";
 
 const shopText = (
@@ -37,7 +36,7 @@ export class Shop extends Service {
   suspended() { console.error("suspended"); process.kill(process.pid, "SIGSTOP"); busy(300); return ++this.count; }
   guarded() {}
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
+export default app({ version: ${version} }).service("shop", () => new Shop());
 `;
 const run = (...more: string[]): string[] => runArgs("shop.ts", "shop", "data", ...more);
 

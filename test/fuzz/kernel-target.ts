@@ -12,7 +12,6 @@ import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Reader } from "#maceken/codec/reader.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { readHello } from "#maceken/protocol/frame.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
 import { Conversation } from "./conversation.ts";
@@ -82,7 +81,7 @@ export class Keeper extends Service {
 const newKernel = (key: string, random: Draw): KernelCore =>
   new KernelCore({
     name: "a",
-    app: app({ version: 1, defaults: newestDefaults }).service("keeper", () => new Keeper()) as never,
+    app: app({ version: 1 }).service("keeper", () => new Keeper()) as never,
     peering: {
       key,
       listed: new Set(["peer", "other"]),

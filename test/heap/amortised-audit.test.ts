@@ -7,7 +7,6 @@ import { test, type TestContext } from "node:test";
 import { HeapAudit } from "#maceken/heap/images/heap-audit.js";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
@@ -39,8 +38,7 @@ class Shelf extends Service {
   }
 }
 
-const shelfApp = (size: number) =>
-  app({ version: 1, defaults: newestDefaults }).service("shelf", () => new Shelf(size));
+const shelfApp = (size: number) => app({ version: 1 }).service("shelf", () => new Shelf(size));
 const large = 2_000;
 const untracked = { code: "MK_HEAP_UNTRACKED_WRITE", message: /^shelf\.added.*\.count / };
 

@@ -7,7 +7,6 @@ import { describe, it } from "node:test";
 import { app, volatile } from "#maceken/index.js";
 import { checksumOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
@@ -208,7 +207,7 @@ const count = script(({ kept }) => kept.n);
 
 describe("a node's audit", () => {
   it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it", async () => {
-    const shelf = app({ version: 1, defaults: newestDefaults }).service("shelf", () => new Scripted({ n: 1 }));
+    const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 1 }));
     let fatal: unknown;
     const { node: full } = await started(shelf, { name: "full", onFatal: (error) => void (fatal = error) });
     await full.client("shelf").run(put, 2);

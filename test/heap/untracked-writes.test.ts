@@ -8,7 +8,6 @@ import { cpSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { app } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
@@ -22,7 +21,7 @@ const initial = () => ({
   bytes: new Uint8Array([1, 2, 3]),
   view: new DataView(new ArrayBuffer(100_000)),
 });
-const shelf = app({ version: 1, defaults: newestDefaults }).service("shelf", () => new Scripted(initial()));
+const shelf = app({ version: 1 }).service("shelf", () => new Scripted(initial()));
 
 const write = (kept: unknown, body: unknown): unknown => new Function("kept", body as string)(kept);
 const poke = script(({ kept }, body) => void write(kept, body));

@@ -5,7 +5,6 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { type Ended, Folder, type Started } from "../lib/harness.ts";
 
 const deskApp = `import { app, Rejection, Service, type Messages } from "maceken";
@@ -19,7 +18,7 @@ export class Org extends Service {
   }
   get() { return this.notes; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).http({
+export default app({ version: 1 }).keyed("orgs/:org", Org).http({
   authenticate({ headers }, { params }) {
     const user = headers.get("x-user") ?? "";
     return ["ann", "bob"].includes(user) && params?.org !== "foreign" ? user : undefined;

@@ -3,14 +3,13 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { app, sharedNode, startNode } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Counter } from "../lib/services.ts";
 
 const root = scratchDirectory("keys");
 
-const keyed = app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter());
-const named = app({ version: 1, defaults: newestDefaults }).service("ann", () => new Counter());
+const keyed = app({ version: 1 }).keyed(() => new Counter());
+const named = app({ version: 1 }).service("ann", () => new Counter());
 
 const starts: Readonly<Record<string, (data: string) => any>> = {
   "a node with keys": (data) => startNode({ app: keyed, name: "shop", data }),

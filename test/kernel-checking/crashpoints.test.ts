@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import { noCounts, type Plan, run } from "./run.ts";
 import { scenarioNamed } from "./suites.ts";
@@ -23,7 +22,6 @@ function planOf(logged: boolean, kinds: readonly string[]): Plan {
   const outcomes: readonly DiskOutcome[] = ["none", "process", "none"];
   let crashes = 0;
   return {
-    defaults: newestDefaults,
     logged,
     comparesStates: true,
     maxSteps: 20_000,

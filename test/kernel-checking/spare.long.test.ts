@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { noCounts, type Plan, run } from "./run.ts";
 import { suites } from "./suites.ts";
 
@@ -17,7 +16,6 @@ const spares = [
 /** The process dies at this boundary, and again soon after, when the next spare has hardly begun. */
 function planOf(at: number): Plan {
   return {
-    defaults: newestDefaults,
     logged: true,
     spare: spares[at % spares.length]!,
     comparesStates: true,

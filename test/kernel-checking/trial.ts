@@ -54,7 +54,7 @@ export function splitDefaults(name: string): { readonly rest: string; readonly d
     const suffix = defaultsSuffix(defaults);
     if (name.endsWith(suffix)) return { rest: name.slice(0, -suffix.length), defaults };
   }
-  return { rest: name, defaults: newestDefaults };
+  return { rest: name };
 }
 
 export function trialName({ scenario, defaults, logged, strikes, departure }: Trial): string {

@@ -8,7 +8,6 @@ import { fileURLToPath } from "node:url";
 import { touch } from "#maceken/heap/changes/barrier.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { unpackData } from "../fixtures/releases.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programExports } from "../lib/program-version.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { TestWorld } from "../lib/test-world.ts";
@@ -20,7 +19,7 @@ const program = `
     add(more) { return (this.text += more).length; }
     run() { exports.hook(); }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("chat", () => new Chat());`;
+  exports.default = app({ version: 1 }).service("chat", () => new Chat());`;
 
 for (const isBornEarlier of [false, true])
   test(`a node that was born ${isBornEarlier ? "before" : "in"} 0.4.0 writes ${isBornEarlier ? "whole strings" : "what was added"}`, () => {

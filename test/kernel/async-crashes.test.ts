@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Rejection, Service, type Messages, type Ref } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 
@@ -55,13 +54,10 @@ class Shop extends Service<typeof labels> {
   }
 }
 
-const shopApp = app({ version: 1, defaults: newestDefaults })
+const shopApp = app({ version: 1 })
   .service("shop", () => new Shop())
   .outside(labels) as unknown as AppDefinition;
-const bankApp = app({ version: 1, defaults: newestDefaults }).service(
-  "bank",
-  () => new Bank(),
-) as unknown as AppDefinition;
+const bankApp = app({ version: 1 }).service("bank", () => new Bank()) as unknown as AppDefinition;
 
 function run(
   strike?: { readonly boundary: number; readonly outcome: DiskOutcome },

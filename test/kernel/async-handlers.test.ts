@@ -20,7 +20,6 @@ import {
 import type { Outcome } from "#maceken/base/rejection.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Counter, declaring, Idle, script, Scripted } from "../lib/services.ts";
 
@@ -275,8 +274,8 @@ class Shop extends Service {
   }
 }
 
-const shopApp = app({ version: 1, defaults: newestDefaults }).service("shop", () => new Shop());
-const bankApp = app({ version: 1, defaults: newestDefaults }).service("bank", () => new Scripted([]));
+const shopApp = app({ version: 1 }).service("shop", () => new Shop());
+const bankApp = app({ version: 1 }).service("bank", () => new Scripted([]));
 
 function begin(): { readonly test: TestWorld; readonly a: TestNode; readonly b: TestNode; seen(): unknown[] } {
   const test = new TestWorld();

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
@@ -17,7 +16,7 @@ const program = (body: string, options = "{ version: 1 }"): string => `
     async outer(who) { try { return "outer " + (await this.transfer(who, 5)); } catch (error) { return error.code; } }
     ${body}
   }
-  exports.default = app({ defaults: "${newestDefaults}", ...${options} }).service("bank", () => new Bank());`;
+  exports.default = app({ ...${options} }).service("bank", () => new Bank());`;
 
 const v1 = program(
   `async transfer(who, amount) { const double = () => amount * 2; await this.turn.sleep(1000); this.entries.push(who + double()); return "v1"; }`,
@@ -114,7 +113,7 @@ describe("a new version, while a call waits", () => {
 
   it("may leave the service out", () => {
     const other = (options: string): string =>
-      `exports.default = app({ defaults: "${newestDefaults}", ...${options} }).service("other", () => new Idle());`;
+      `exports.default = app({ ...${options} }).service("other", () => new Idle());`;
     const { a } = waiting();
     assert.throws(() => a.restart({ app: programVersion(other('{ version: 2, removed: ["bank"] }')) }), {
       code: "MK_METHOD_MISSING",

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { appOf, Recorder, script, Scripted } from "../lib/services.ts";
@@ -27,9 +26,7 @@ const onTimer = script(({ kept }) => kept.fired++);
 const onLabel = script(({ kept }, { ok }, item) => ok && kept.labelled.push(item));
 const newSource = () => new Scripted({ answers: [] as number[], fired: 0, labelled: [] as string[] });
 
-const sourceApp = app({ version: 1, defaults: newestDefaults })
-  .service("source", newSource)
-  .outside(labels) as unknown as AppDefinition;
+const sourceApp = app({ version: 1 }).service("source", newSource).outside(labels) as unknown as AppDefinition;
 const sinkApp = appOf({ sink: Recorder }) as unknown as AppDefinition;
 const items = ["x", "y", "z"];
 

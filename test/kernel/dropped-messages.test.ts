@@ -11,7 +11,6 @@ import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simul
 import { wholeLetters } from "#maceken/sim/world/whole-state.js";
 import { systemOf } from "#maceken/testing/system-under-test.js";
 import { summarizeLetter } from "#maceken/turn/work/letter-view.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 /** Stands for the deployed code. */
@@ -99,7 +98,7 @@ class Order extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+const shop = app({ version: 1, failure: "hold" })
   .service("till", () => new Till())
   .keyed("orders/:id", Order);
 

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { seed } from "../lib/seed.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
@@ -30,7 +29,7 @@ const program = (fields: string, rest = "", options = "{ version: 1 }"): string 
     kept = [];
     ${methods} ${rest}
   }
-  exports.default = app({ defaults: "${newestDefaults}", ...${options} }).service("bank", () => new Bank());`;
+  exports.default = app({ ...${options} }).service("bank", () => new Bank());`;
 
 const v1 = program("");
 const all = `note = ""; size = 2 * 3; later; tags = new Set(); list = []; index = new Map(); extra = {};`;
@@ -172,7 +171,7 @@ describe("new fields of many objects", () => {
       const item = (more = "") => `class Item { n = 7; ${fields} ${more} } exports.Item = Item;`;
       const bank = `
         const items = () => Array.from({ length: ${objects} }, () => new Item());
-        exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Scripted(items()));`;
+        exports.default = app({ version: 1 }).service("bank", () => new Scripted(items()));`;
       const a = begin({ "shop/items": item(), "shop/bank": bank });
       const before = bytes(a);
       a.restart({ app: programVersion({ "shop/goods": item(), "shop/bank": bank }) });

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, Rejection } from "#maceken/index.js";
 import { touch } from "#maceken/heap/changes/barrier.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
@@ -22,7 +21,7 @@ const refuse = script((self, bytes) => {
   throw new Rejection(`no ${++self.kept}`, { list: "y".repeat(bytes) });
 });
 
-const makerApp = () => app({ version: 1, defaults: newestDefaults }).service("maker", () => new Scripted(0));
+const makerApp = () => app({ version: 1 }).service("maker", () => new Scripted(0));
 const hour = 3_600_000;
 const limits = { answerMemoryBytes: 3_000, idempotencyKeepMs: 24 * hour, turnsPerStep: 3 };
 

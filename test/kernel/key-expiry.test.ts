@@ -8,7 +8,6 @@ import { touch } from "#maceken/heap/changes/barrier.js";
 import { app, MaceKenError, type Messages, Service } from "#maceken/index.js";
 import { encodeStoredOutcome, keepLongAnswer } from "#maceken/turn/state/kept-answers.js";
 import type { NodeState } from "#maceken/turn/state/node-state.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { appOf, Counter, FaultyCounter } from "../lib/services.ts";
 
@@ -116,10 +115,7 @@ class Payouts extends Service {
 
 function openPayouts(error: string): TestNode {
   bug = error;
-  const payouts = app({ version: 1, defaults: newestDefaults, failure: "hold" }).service(
-    "payouts",
-    () => new Payouts(),
-  );
+  const payouts = app({ version: 1, failure: "hold" }).service("payouts", () => new Payouts());
   const a = new TestWorld().node("a", payouts, [], { idempotencyKeepMs: hour });
   a.test.pass(50);
   return a;

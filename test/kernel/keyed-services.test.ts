@@ -8,7 +8,6 @@ import { keyOfName, nameOfKey } from "#maceken/base/service-key.js";
 import { app, type Messages, peer, ref, Rejection, Service, watch } from "#maceken/index.js";
 import { always, call, check, world as declare } from "#maceken/check/check.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { Random } from "../lib/random.ts";
 import { appOf, script, Scripted } from "../lib/services.ts";
@@ -84,7 +83,7 @@ class Cart extends Service {
   }
 }
 
-const carts = app({ version: 1, defaults: newestDefaults }).keyed((key) => new Cart(key));
+const carts = app({ version: 1 }).keyed((key) => new Cart(key));
 
 function start(): { readonly world: TestWorld; readonly node: TestNode; readonly keys: () => string[] } {
   const world = new TestWorld();
@@ -234,7 +233,7 @@ test("a guard that returns a truthy value, as it may in JavaScript, releases the
 });
 
 const mixed = (version: number, name = "all", removed: string[] = []) =>
-  app({ version, defaults: newestDefaults, removed })
+  app({ version, removed })
     .keyed((key) => new Cart(key))
     .service(name as "all", () => new Cart("named"));
 
@@ -267,7 +266,7 @@ test("an upgrade adds named services to keyed ones, but not with the name of a s
 });
 
 test("an upgrade adds `keyed` to named services, and stored keys are never dropped", () => {
-  const named = (version: number) => app({ version, defaults: newestDefaults }).service("all", () => new Cart("named"));
+  const named = (version: number) => app({ version }).service("all", () => new Cart("named"));
   const node = new TestWorld().node("carts", named(1));
   node.call("all.add", ["pears"]);
   node.restart({ app: mixed(2) });
@@ -290,7 +289,7 @@ test("a factory that makes no service fails the message that needs one", () => {
   const world = new TestWorld();
   const node = world.node(
     "carts",
-    app({ version: 1, defaults: newestDefaults }).keyed(() => ({}) as Cart),
+    app({ version: 1 }).keyed(() => ({}) as Cart),
   );
   assert.equal(codeOf(node.call("ann.list")), "MK_SERVICE_INVALID");
 });
@@ -298,7 +297,7 @@ test("a factory that makes no service fails the message that needs one", () => {
 test("an upgrade reaches every service", () => {
   const { node } = start();
   for (const key of ["ann", "bob"]) node.call(`${key}.add`, ["apples"]);
-  node.restart({ app: app({ version: 2, defaults: newestDefaults }).keyed((key) => new Cart(key)) });
+  node.restart({ app: app({ version: 2 }).keyed((key) => new Cart(key)) });
   for (const key of ["ann", "bob"]) assert.deepEqual(node.value(`${key}.list`), ["apples", "since 1"]);
 });
 

@@ -9,7 +9,6 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import { answerMessage } from "#maceken/node/handover/conversation.js";
 import { jsonBytes } from "#maceken/node/http/json-bytes.js";
 import { decodeAnswer } from "#maceken/turn/state/kept-answers.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { type TestNode, TestWorld } from "../lib/test-world.ts";
 
@@ -21,7 +20,7 @@ function start(limits = {}): TestNode {
   const world = new TestWorld();
   const node = world.node(
     "a",
-    app({ version: 1, defaults: newestDefaults }).service("maker", () => new Scripted(0)),
+    app({ version: 1 }).service("maker", () => new Scripted(0)),
     [],
     limits,
   );
@@ -140,7 +139,7 @@ class SlowMaker extends Service {
 
 test("the repetitions that have joined a suspended call get its large answer a few at a time", () => {
   const world = new TestWorld();
-  const slow = app({ version: 1, defaults: newestDefaults }).service("maker", () => new SlowMaker());
+  const slow = app({ version: 1 }).service("maker", () => new SlowMaker());
   const node = world.node("a", slow, [], { unsentAnswerBytes: 2.5 * bytes });
   world.pass(50);
   const maxAnswers = watchSteps(node);

@@ -8,7 +8,6 @@ import { app, finalCall, MaceKenError, peerKeys, ref, Service } from "maceken";
 import { startSystem } from "maceken/testing";
 import { z } from "zod";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 
 /** Stands for the code of billing. Like a deployment, a change of it is followed by a start. */
@@ -114,7 +113,7 @@ class Order extends Service {
   }
 }
 
-const holding = (options: object) => app({ version: 1, defaults: newestDefaults, failure: "hold", ...options });
+const holding = (options: object) => app({ version: 1, failure: "hold", ...options });
 const shopWith = (options: object = {}) => holding(options).keyed("orders/:id", Order);
 const billingWith = (options: object = {}) => holding(options).service("till", () => new Till());
 
@@ -173,7 +172,7 @@ class Bill extends Till {
 }
 for (const former of [{ was: "invoices/:id" }, { wasUnnamed: true }] as const)
   test(`a refusal by a renamed kind of an older app in parts is a mismatch: ${Object.keys(former)}`, async () => {
-    const billing = app({ version: 1, defaults: newestDefaults }).keyed("bills/:id", Bill, former);
+    const billing = app({ version: 1 }).keyed("bills/:id", Bill, former);
     await using run = await mismatched({ parts: { billing: 2 } }, billing);
     const ids = ["1", "2", "3", "ann@example.org", "a b"];
     for (const id of ids) await run.order(id).place("key");

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -27,7 +26,7 @@ const program = () =>
     hidden() { return "secret"; }
     restarted() { this.restarts++; }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`);
+  exports.default = app({ version: 1 }).service("shop", () => new Shop());`);
 
 const named = JSON.parse(
   '{"__proto__":{"a":1},"constructor":{"prototype":1},"toString":1,"hasOwnProperty":2,"then":3,"toJSON":4,"valueOf":5,"$at":6,"10":7,"9":8,"4294967295":9}',

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, persistent, Service, volatile } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { outcomeOf } from "./desk.ts";
 
 /** Stands for the value of a library, whose codec makes new objects at each call. */
@@ -89,7 +88,7 @@ class Hotel extends Service {
   }
 }
 
-const hotel = app({ version: 1, defaults: newestDefaults })
+const hotel = app({ version: 1 })
   .service("hotel", () => new Hotel())
   .keyed("rooms/:id", Room);
 

@@ -12,7 +12,6 @@ import { MessageQueue } from "#maceken/kernel/waiting/message-queue.js";
 import { LiveRead, LiveReads } from "#maceken/turn/state/live-reads.js";
 import { RecentKeys } from "#maceken/keys/sleep/recent-keys.js";
 import { ChurnMap } from "#maceken/base/collections/churn-map.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
@@ -77,9 +76,7 @@ function watchDeletions(count: (table: Set<unknown>, key: unknown) => void, run:
 }
 
 test("no large index deletes a busy key, its owner or its group again and again", () => {
-  const devices = app({ version: 1, defaults: newestDefaults, fair: true })
-    .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/devices/:id", Device);
+  const devices = app({ version: 1, fair: true }).keyed("orgs/:org", Org).keyed("orgs/:org/devices/:id", Device);
   const node = new KernelOnFiles(devices, { audit: "off" });
   assert.equal(node.call("orgs.--a.beat", [200]), 200);
   const control = new Set(Array(200).keys());

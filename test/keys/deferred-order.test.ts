@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 class Item extends Service {
@@ -48,7 +47,7 @@ class Desk extends Service {
 
 function appOf(version: number) {
   Item.lists = version === 1 ? {} : lists;
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("desk", () => new Desk())
     .keyed("items/:id", Item);
 }

@@ -11,7 +11,6 @@ import {
   Service,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export const effects = { mail: effect(async (_, text: string) => text) };
 
@@ -184,7 +183,7 @@ export class Reports extends Service {
 }
 
 export const deskApp = (version = 1, ofTickets: KindOptions = {}) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket, ofTickets)

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 const ran: string[] = [];
@@ -44,7 +43,7 @@ function desk(version: number, fields = "", members = ""): any {
       get() { return [this.added > 0, this.note.added > 0]; }
       ${members}
     }
-    exports.default = app({ version: ${version}, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket);
+    exports.default = app({ version: ${version} }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket);
   `);
 }
 
@@ -104,7 +103,7 @@ test("objects that are only reached through private, renamed or encoded members 
         ];
         drop() { this.dropped = null; }
       }
-      exports.default = app({ version: ${version}, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
+      exports.default = app({ version: ${version} }).service("shop", () => new Shop());
     `);
   await using system: any = await startSystem({ shop: program(1, `#before = new Item("renamed");`, "") });
   await system.client("shop/shop").drop();
@@ -120,7 +119,7 @@ test("the example that the log keeps of a bulk migration is not taken for an obj
       const { app, Service } = require("maceken");
       class Item { name = "item"; ${fields} }
       class Shop extends Service { static messages = {}; items = Array.from({ length: 1_000 }, () => new Item()); }
-      exports.default = app({ version: ${version}, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
+      exports.default = app({ version: ${version} }).service("shop", () => new Shop());
     `);
   await using system: any = await startSystem({ shop: program(1, "") });
   await system.upgrade("shop", program(2, "count = 0;"));

@@ -8,7 +8,6 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { app, type AskedMessage, partOf } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { listened, shows } from "../browser/live-harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -55,10 +54,10 @@ test("each part passes calls and live queries to the part of the key's first par
 
 test("while parts differ in their kinds, a name that is a key to one and a path to the other is not forwarded", async () => {
   const data = scratchDirectory("parts");
-  const before = app({ version: 1, defaults: newestDefaults })
+  const before = app({ version: 1 })
     .keyed((key) => new Org(key))
     .outside(effects);
-  const after = app({ version: 2, defaults: newestDefaults })
+  const after = app({ version: 2 })
     .keyed((key) => new Org(key))
     .keyed("orgs/:org", Org)
     .outside(effects);
@@ -90,7 +89,7 @@ export class Item extends Service {
   add(amount: number) { return (this.count += amount); }
   audit() {}
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item);
+export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item);
 `;
 
 test("`maceken dev` prints calls of kinds that work in their order, and an edited list is rebuilt", async () => {

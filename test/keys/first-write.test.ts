@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, persistent, ref, Service, type Timer } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { outcomeOf } from "./desk.ts";
 
 class Draft {}
@@ -158,7 +157,7 @@ class Greeter extends Service {
   }
 }
 
-const office = app({ version: 1, defaults: newestDefaults })
+const office = app({ version: 1 })
   .service("registry", () => (Trial.registry = new Registry()))
   .keyed("forms/:id", Form)
   .keyed("trials/:id", Trial, { sleep: false })

@@ -9,7 +9,6 @@ import { browserClient, type KeptCall } from "#maceken/browser/browser.js";
 import { app, type AskedMessage, client, keyUrl, type Messages, Service, sharedNode } from "#maceken/index.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
 import { dataFolder, events, hears, listened, run, serve, shows } from "../browser/live-harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { deskApp, outcomeOf, type Ticket } from "./desk.ts";
@@ -313,9 +312,7 @@ test("a GET works for each class that one `keyed(make)` makes, whichever keys ex
     }
   }
   const { url } = await run(
-    app({ version: 1, defaults: newestDefaults }).keyed((key) =>
-      key.startsWith("cart") ? new Cart(key) : new Counter(),
-    ),
+    app({ version: 1 }).keyed((key) => (key.startsWith("cart") ? new Cart(key) : new Counter())),
   );
   await post(`${url}/cart1/note`, ["tea"]);
   await post(`${url}/counter1/add`);
@@ -338,7 +335,7 @@ test("a framework keeps its own routes below the path of a kind", async (t) => {
 });
 
 test("a framework passes on the requests for a new key that is spelt like the node's own service", async (t) => {
-  const { node } = await run(app({ version: 1, defaults: newestDefaults }).keyed((key) => new Cart(key)));
+  const { node } = await run(app({ version: 1 }).keyed((key) => new Cart(key)));
   await node.client("ann").note("tea");
   const url = await serve(t, (request, response) => node.middleware(request, response, () => response.end("0")));
   assert.equal(await (await fetch(`${url}/%23keys/name`)).json(), "cart of #keys");

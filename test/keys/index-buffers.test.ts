@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { app, direct, effect, list, type Messages, select, Service } from "#maceken/index.js";
 import { maxBufferedEntries } from "#maceken/turn/state/index-buffer.js";
 import { SortedTexts } from "#maceken/turn/state/sorted-texts.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
@@ -59,9 +58,7 @@ class Shop extends Service {
 }
 
 function startShop() {
-  const shops = app({ version: 1, defaults: newestDefaults })
-    .keyed("shops/:shop", Shop)
-    .keyed("shops/:shop/orders/:id", Order);
+  const shops = app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order);
   const node = new KernelOnFiles(shops.outside(effects), { audit: "off" });
   node.call("shops.--a.set", [[]]);
   return node;

@@ -10,7 +10,6 @@ import { startSystem } from "#maceken/testing/testing.js";
 import { retryLetter } from "#maceken/turn/work/letter-operations.js";
 import { type ActiveTurn, activeTurn } from "#maceken/turn/running/active-turn.js";
 import { unawaitedEffectOf } from "#maceken/turn/work/letter-view.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { watchKernels } from "./sleep/watched-kernels.ts";
 import { outcomeOf } from "./desk.ts";
 
@@ -56,7 +55,7 @@ async function start(t: TestContext) {
     if (isDown) throw new Error("the provider is down");
     deleted.push(file);
   }
-  const files = app({ version: 1, defaults: newestDefaults })
+  const files = app({ version: 1 })
     .keyed("customers/:name", Customer)
     .keyed("customers/:name/uploads/:id", Upload)
     .outside(effects);

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Deferred, effect, type Messages, ref, Service, watch } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { outcomeOf } from "./desk.ts";
 
 const effects = { mail: effect(async (_, text: string) => text) };
@@ -128,7 +127,7 @@ class Cart extends Service<typeof effects> {
 }
 
 const shop = (version = 1) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .keyed(() => new Cart())
     .outside(effects);
 
@@ -173,7 +172,7 @@ test("a watch fires for a call that nobody awaits in an inner object, also one t
   await shop.cart("bob").add("watch");
   await shop.system.upgrade(
     "shop",
-    app({ version: 2, defaults: newestDefaults })
+    app({ version: 2 })
       .keyed(() => new Cart())
       .outside(effects),
   );

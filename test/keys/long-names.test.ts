@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const title = "Война и мир. ".repeat(39);
 
@@ -46,8 +45,8 @@ class Reader extends Service {
 }
 
 const apps = {
-  wiki: app({ version: 1, defaults: newestDefaults }).keyed(() => new Page()),
-  home: app({ version: 1, defaults: newestDefaults }).service("reader", () => new Reader()),
+  wiki: app({ version: 1 }).keyed(() => new Page()),
+  home: app({ version: 1 }).service("reader", () => new Reader()),
 };
 
 for (const parts of [1, 2])

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { outcomeOf } from "./desk.ts";
 
 /** The doors whose guard or `upgraded` has run. */
@@ -44,9 +43,7 @@ class Door extends Service {
 }
 
 const town = (version: number) =>
-  app({ version, defaults: newestDefaults })
-    .keyed("houses/:house", House)
-    .keyed("houses/:house/doors/:id", Door, { needsOwner: false });
+  app({ version }).keyed("houses/:house", House).keyed("houses/:house/doors/:id", Door, { needsOwner: false });
 
 test("a write asks only the guards of its own key's deferred messages", async () => {
   await using system = await startSystem({ town: town(1) });

@@ -18,7 +18,6 @@ import {
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { listened, run, shows } from "../browser/live-harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { watchKernels } from "./sleep/watched-kernels.ts";
 import { outcomeOf } from "./desk.ts";
 
@@ -98,7 +97,7 @@ class Office extends Service {
 }
 
 function clubs(options: KindOptions = { needsOwner: true }, ofOwner: KindOptions = {}) {
-  return app({ version: 1, defaults: newestDefaults })
+  return app({ version: 1 })
     .keyed("clubs/:club", Club, ofOwner)
     .keyed("clubs/:club/members/:id", Member, options)
     .keyed("clubs/:club/lockers/:id", Locker, options);
@@ -107,7 +106,7 @@ function clubs(options: KindOptions = { needsOwner: true }, ofOwner: KindOptions
 const withOffice = (base: ReturnType<typeof clubs>) => base.service("office", () => new Office());
 
 async function start(town = clubs(), parts = 1) {
-  const other = app({ version: 1, defaults: newestDefaults }).service("office", () => new Office());
+  const other = app({ version: 1 }).service("office", () => new Office());
   const system = await startSystem({ town: withOffice(town), other }, { parts: { town: parts } });
   const office = system.client("town/office");
   return {
@@ -267,7 +266,7 @@ test("the checker finds a key below an erased owner only without the option", as
 });
 
 test("the option is refused where there is no owner, and unless it is true or false", () => {
-  const empty = app({ version: 1, defaults: newestDefaults });
+  const empty = app({ version: 1 });
   for (const [declare, message] of [
     [() => empty.keyed("clubs/:club", Club, { needsOwner: true }), /has `needsOwner`, but no owner/],
     // @ts-expect-error the types refuse it too

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 type CardOrder = [string | number, ...(string | number)[]];
@@ -34,7 +33,7 @@ class Card extends Service {
 }
 
 const start = () =>
-  new KernelOnFiles(app({ version: 1, defaults: newestDefaults, parts: false }).keyed("cards/:id", Card), {
+  new KernelOnFiles(app({ version: 1, parts: false }).keyed("cards/:id", Card), {
     sleepsNow: () => true,
   });
 

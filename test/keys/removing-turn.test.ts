@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, type Reply, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { outcomeOf } from "./desk.ts";
 
 const effects = { report: effect(async (_, what: string) => what) };
@@ -68,7 +67,7 @@ class Account extends Service<typeof effects> {
 }
 
 const accounts = (version: number, sleep: boolean) =>
-  app({ version, defaults: newestDefaults }).keyed("accounts/:id", Account, { sleep }).outside(effects);
+  app({ version }).keyed("accounts/:id", Account, { sleep }).outside(effects);
 
 async function start(sleep = true) {
   const reports: string[] = [];

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type KindOptions, list, type Messages, ref, Service, startNode } from "#maceken/index.js";
 import { dataFolder, run } from "../browser/live-harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post as postTo } from "../lib/post.ts";
 
 class Org extends Service {
@@ -45,7 +44,7 @@ class Member extends Service {
 }
 
 function appOf(owner: string, inner: string, ofOwner: KindOptions = {}, ofInner: KindOptions = {}) {
-  return app({ version: 1, defaults: newestDefaults })
+  return app({ version: 1 })
     .keyed(`${owner}/:org` as "orgs/:org", Org, ofOwner)
     .keyed(`${owner}/:org/${inner}/:id` as "orgs/:org/members/:id", Member, ofInner);
 }

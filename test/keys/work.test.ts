@@ -9,7 +9,6 @@ import { startSystem } from "#maceken/testing/testing.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { TurnExecutor } from "#maceken/executor/executor.js";
 import { findService } from "#maceken/turn/state/service-table.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { outcomeOf } from "./desk.ts";
 import { findAnyService } from "#maceken/sim/world/whole-state.js";
 
@@ -152,7 +151,7 @@ class Caller extends Service {
 
 async function start() {
   const ran: string[] = [];
-  const jobs = app({ version: 1, defaults: newestDefaults })
+  const jobs = app({ version: 1 })
     .service("caller", () => new Caller())
     .keyed("teams/:team", Team)
     .keyed("teams/:team/jobs/:id", Job, { needsOwner: false })
@@ -164,7 +163,7 @@ async function start() {
       throw new Error("down");
     },
   };
-  const other = app({ version: 1, defaults: newestDefaults }).service("clock", () => new Clock());
+  const other = app({ version: 1 }).service("clock", () => new Clock());
   const system = await startSystem(
     { jobs, other },
     { effects: { jobs: fakes }, now: new Date("2030-01-01T00:00:01Z") },

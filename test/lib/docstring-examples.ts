@@ -8,7 +8,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Entry } from "../../scripts/reference/public-names.ts";
-import { newestDefaults } from "./defaults.ts";
 import { servicesModule } from "./harness.ts";
 import { repository } from "./consumer-project.ts";
 import { documents, modules, readDocument } from "./markdown.ts";
@@ -133,7 +132,7 @@ function inHandler(body: string): string {
 ${body}
   }
 }
-export const example = app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Example());
+export const example = app({ version: 1 }).keyed(() => new Example());
 export const passes = "1 d";`;
 }
 
@@ -156,9 +155,7 @@ function callerOf(body: string, name: string): string {
   const [, type] = /constructor\(\w+: (\w+)/.exec(body) ?? [];
   const layer = type?.replace(/^./, (letter) => letter.toLowerCase());
   const make = layer === undefined ? `() => new ${name}()` : `({ ${layer} }) => new ${name}(${layer})`;
-  const plainApp = /^const effects = /m.test(body)
-    ? `app({ version: 1, defaults: "${newestDefaults}" }).outside(effects)`
-    : `app({ version: 1, defaults: "${newestDefaults}" })`;
+  const plainApp = /^const effects = /m.test(body) ? `app({ version: 1 }).outside(effects)` : `app({ version: 1 })`;
   return `class Example extends Service {
   static readonly messages: Messages<Example> = { handler: true, finish: true };
   readonly made: ${name};

@@ -112,7 +112,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "app",
     "aspect",
     "cron-expression",
-    "defaults",
     "direct",
     "effect",
     "foreign-options",

@@ -16,7 +16,6 @@ import {
 } from "maceken/services";
 import { call, world, type AnyProperty, type WorldDefinition } from "maceken/sim";
 import { Pool } from "pg";
-import { newestDefaults } from "./defaults.ts";
 import { Store } from "./services.ts";
 
 export const pool: Pool = new Pool();
@@ -105,34 +104,33 @@ export class Mailer extends Service<typeof mails> {
     await this.turn.outside("sendMail", name);
   }
 }
-export const mailer = app({ version: 1, defaults: newestDefaults })
+export const mailer = app({ version: 1 })
   .service("mailer", () => new Mailer())
   .outside(mails);
-export const carts = app({ version: 1, defaults: newestDefaults }).keyed((customer) => new Cart(customer));
-export const bank = app({ version: 1, defaults: newestDefaults }).service("bank", () => new Bank());
+export const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
+export const bank = app({ version: 1 }).service("bank", () => new Bank());
 /** Runs while examples of clients do. */
-export const server = app({ version: 1, defaults: newestDefaults })
+export const server = app({ version: 1 })
   .service("bank", () => new Bank())
   .service("table", () => new Store());
 export const shop: WorldDefinition = world({ nodes: { bank } });
 
 const withOverlay = () =>
-  app({ version: 1, defaults: newestDefaults }).service(
+  app({ version: 1 }).service(
     "overlay",
     () => new Chord({ founders: foundersOf(["shop", "ann", "ben", "cem", "dora"]) }),
   );
-const withMembership = () => app({ version: 1, defaults: newestDefaults }).service("membership", () => new HyParView());
+const withMembership = () => app({ version: 1 }).service("membership", () => new HyParView());
 /** By the type of the service that a constructor takes, an app that has it. */
 export const layers = {
   overlay: withOverlay,
   scribe: () => withOverlay().service("scribe", ({ overlay }) => new Scribe({ overlay })),
   membership: withMembership,
   broadcast: () => withMembership().service("broadcast", ({ membership }) => new Plumtree({ membership })),
-  failureDetector: () =>
-    app({ version: 1, defaults: newestDefaults }).service("failureDetector", () => new Swim({ known: [] })),
-  transactions: () => app({ version: 1, defaults: newestDefaults }).service("transactions", () => new TwoPhaseCommit()),
-  sagas: () => app({ version: 1, defaults: newestDefaults }).service("sagas", () => new Sagas()),
-  tree: () => app({ version: 1, defaults: newestDefaults }).service("tree", () => new RandTree({ roots: ["shop"] })),
+  failureDetector: () => app({ version: 1 }).service("failureDetector", () => new Swim({ known: [] })),
+  transactions: () => app({ version: 1 }).service("transactions", () => new TwoPhaseCommit()),
+  sagas: () => app({ version: 1 }).service("sagas", () => new Sagas()),
+  tree: () => app({ version: 1 }).service("tree", () => new RandTree({ roots: ["shop"] })),
 };
 
 class Stock extends Service implements TransactionUser, Bookings {
@@ -150,7 +148,7 @@ class Stock extends Service implements TransactionUser, Bookings {
   }
   cancel(): void {}
 }
-const stock = app({ version: 1, defaults: newestDefaults })
+const stock = app({ version: 1 })
   .service("transactions", () => new TwoPhaseCommit())
   .service("bookings", ({ transactions }) => new Stock(transactions));
 /** The nodes that the services of examples call. */
@@ -162,12 +160,12 @@ export function worldWith(property: AnyProperty): WorldDefinition {
   const store = call<Store>("bank/store");
   return world({
     nodes: {
-      a: app({ version: 1, defaults: newestDefaults }).service("hop", () => new Link("bank")),
-      bank: app({ version: 1, defaults: newestDefaults })
+      a: app({ version: 1 }).service("hop", () => new Link("bank")),
+      bank: app({ version: 1 })
         .service("bank", () => new Bank())
         .service("store", () => new Store())
         .service("hop", () => new Link("shop")),
-      shop: app({ version: 1, defaults: newestDefaults })
+      shop: app({ version: 1 })
         .service("orders", () => new Orders())
         .service("hop", () => new Link("a")),
     },

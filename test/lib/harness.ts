@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { fileURLToPath } from "node:url";
-import { newestDefaults, noDefaults } from "./defaults.ts";
+import { noDefaults } from "./defaults.ts";
 import { moduleText, moduleTextWith } from "./module-text.ts";
 import { postAndRead, type HttpAnswer } from "./post.ts";
 import { Processes } from "./processes.ts";
@@ -67,7 +67,7 @@ export class Bank extends Service {
   poison() { this.turn.send(this.swallow, "it"); }
   private swallow(what: string) { if (!this.healthy) throw new Error(\`cannot swallow \${what}\`); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank());
+export default app({ version: 1 }).service("bank", () => new Bank());
 `;
 
 export class Folder {

@@ -19,14 +19,13 @@ import {
   type Schedule,
   type Turn,
 } from "#maceken/index.js";
-import { newestDefaults } from "./defaults.ts";
 
 /** An app with one service of each class: `appOf({ counter: Counter })`. */
 export function appOf<S extends Record<string, Service<any, any>>>(
   classes: { readonly [Name in keyof S]: new () => S[Name] },
   version = 1,
 ): App<S> {
-  let made: App<any> = app({ version, defaults: newestDefaults });
+  let made: App<any> = app({ version });
   for (const [name, Class] of Object.entries(classes)) made = made.service(name as never, () => new Class());
   return made;
 }

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type List, list, type Messages, partOf, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const reportsPerBranch = 7;
 
@@ -35,7 +34,7 @@ class Office extends Service {
 
 function firm(version: number) {
   Branch.lists = version === 1 ? {} : { all: list((branch: Branch) => ({ row: branch.id })) };
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("office", () => new Office())
     .keyed("branches/:id", Branch, { sleep: false });
 }

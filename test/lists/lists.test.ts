@@ -4,7 +4,6 @@ import { describe, test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { encodeSortable } from "#maceken/lists/rows/sortable.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { outcomeOf, startDesk } from "../keys/desk.ts";
 
@@ -178,7 +177,7 @@ class Item extends Service {
 
 test("a function that throws, writes or returns no row fails its turn, and the error names the list and the key", async () => {
   await using system = await startSystem({
-    shop: app({ version: 1, defaults: newestDefaults }).keyed("items/:id", Item),
+    shop: app({ version: 1 }).keyed("items/:id", Item),
   });
   const item = system.client("shop/items");
   await item("old").set("fine");
@@ -215,7 +214,7 @@ class Shelf extends Service {
 }
 
 test("a row can be any value of a message, and a wrong bound is refused", async () => {
-  const shop = app({ version: 1, defaults: newestDefaults })
+  const shop = app({ version: 1 })
     .service("shelf", () => new Shelf())
     .keyed("boxes/:id", Box);
   await using system = await startSystem({ shop });

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Bounds, list, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 class Card extends Service {
@@ -44,7 +43,7 @@ class Dealer extends Service {
 }
 
 function deal(sleeps: boolean, ...args: Parameters<Dealer["deal"]>): { ids: string[]; warnings: string[] } {
-  const table = app({ version: 1, defaults: newestDefaults })
+  const table = app({ version: 1 })
     .service("dealer", () => new Dealer())
     .keyed("cards/:id", Card);
   const node = new KernelOnFiles(table, { sleepsNow: () => sleeps, audit: "off" });

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Bounds, type List, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { seed as firstSeed } from "../lib/seed.ts";
 import { outcomeOf } from "../keys/desk.ts";
@@ -98,7 +97,7 @@ function version(number: number) {
   const entry = entries[number % entries.length]!;
   const strict = list((item: Item) => (item.tags.includes("poison") ? JSON.parse("") : undefined));
   Item.lists = Object.assign({ own: list(entry), all: list(entry, { global: true }) }, { strict });
-  return app({ version: number, defaults: newestDefaults })
+  return app({ version: number })
     .service("reports", () => new Reports())
     .keyed("owners/:owner", Owner)
     .keyed("owners/:owner/items/:id", Item, { needsOwner: false });

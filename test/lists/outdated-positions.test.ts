@@ -9,7 +9,6 @@ import { app, type List, list, type Messages, partOf, Service } from "#maceken/i
 import { startSystem } from "#maceken/testing/testing.js";
 import { isPositionOutdated, noteMove } from "#maceken/lists/rows/generations.js";
 import type { StoredList } from "#maceken/turn/state/key-tables.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 type Entry = (book: Book) => { group?: [string]; order: number; row: string } | undefined;
@@ -75,7 +74,7 @@ function library(version: number, entry: Entry, upgraded?: (this: Book) => void,
   Reflect.deleteProperty(Book.prototype, "upgraded");
   if (upgraded !== undefined)
     Object.defineProperty(Book.prototype, "upgraded", { value: upgraded, configurable: true });
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("catalogue", () => new Reader())
     .keyed("shelves/:shelf", Shelf)
     .keyed("shelves/:shelf/books/:id", Book, { needsOwner: false });

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type List, list, type Messages, ref, Service } from "#maceken/index.js";
 import { type System, startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** Stands for a helper function, whose change the text of a list's function does not show. */
 const helpers = { parity: (n: number) => n % 2 };
@@ -56,7 +55,7 @@ const byThirds: Entry = (good) => ({ group: [good.n % 3], row: good.n });
 
 function version(number: number, entry?: Entry) {
   Good.lists = entry === undefined ? {} : { own: list(entry), all: list(entry, { global: true }) };
-  return app({ version: number, defaults: newestDefaults })
+  return app({ version: number })
     .service("stats", () => new Stats())
     .keyed("shops/:shop", Shop)
     .keyed("shops/:shop/goods/:id", Good);

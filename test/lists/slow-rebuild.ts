@@ -233,7 +233,7 @@ export class SlowNode {
 
   /** A batch that may not run waits as if for the disk. The upgrades of sleepers wait behind it. */
   constructor(t: TestContext, { program, ...setting }: { program?: AppDefinition; defaults?: TestDefaults } = {}) {
-    Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0, defaults: newestDefaults }, setting);
+    Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 }, setting);
     const mayRun = (): boolean => this.#batches-- > 0;
     ListPass.prototype.step = function (turn) {
       if (!mayRun()) throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild");

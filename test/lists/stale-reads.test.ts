@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { SlowNode } from "./slow-rebuild.ts";
 
@@ -56,7 +55,7 @@ function shop({ column = "", order = "id", name = "all", staleReads = true } = {
       asksClerk() { return direct(Clerk, this.name, "c").seen(); }
       decide(method, after) { return direct(Org, this.name)[method](after); }
     }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" })
+    exports.default = app({ version: 1 })
       .keyed("orgs/:org", Org).keyed("orgs/:org/items/:id", Item).keyed("orgs/:org/clerks/:id", Clerk);`);
 }
 

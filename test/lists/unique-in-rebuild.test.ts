@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const byName = list(({ id, name }: User) => ({ group: [name], row: id }), { unique: true });
@@ -49,9 +48,7 @@ function users(version: number, hasUpgrade = false) {
   User.lists = { login: version === 1 ? byName : byHandle };
   Reflect.deleteProperty(User.prototype, "upgraded");
   if (hasUpgrade) Object.defineProperty(User.prototype, "upgraded", { value() {}, configurable: true });
-  return app({ version, defaults: newestDefaults })
-    .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/users/:id", User, { needsOwner: false });
+  return app({ version }).keyed("orgs/:org", Org).keyed("orgs/:org/users/:id", User, { needsOwner: false });
 }
 
 const org = nameOfPath(["orgs", "z"]);

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { incompleteParts, receiveCopy } from "#maceken/lists/rows/global-rows.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Ticket extends Service {
   static readonly messages: Messages<Ticket> = {
@@ -81,7 +80,7 @@ class Admin extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("admin", () => new Admin())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });

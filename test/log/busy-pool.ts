@@ -9,7 +9,6 @@ import type { DiskError, DiskFile } from "#maceken/log/disk/disk.js";
 import { DiskThreads } from "#maceken/log/disk/disk-threads-node.js";
 import { threadFailures } from "#maceken/system/threads.js";
 import { runInDiskThreads } from "../../bench/lib/disk-threads.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 
 const [scenario, folder] = process.argv.slice(2) as [string, string];
@@ -62,7 +61,7 @@ const scenarios: Record<string, () => Promise<void>> = {
       }
     }
     const data = join(folder, "data");
-    const book = app({ version: 1, defaults: newestDefaults }).keyed("pages/:id", Page);
+    const book = app({ version: 1 }).keyed("pages/:id", Page);
     const node = await startNode({ app: book, name: "book", data, awakeMemoryBytes: 2_000_000, onNote() {} });
     const hasSortedFile = (): boolean => readdirSync(data).some((name) => name.startsWith("sorted-"));
     await whilePoolIsBusy(async () => {

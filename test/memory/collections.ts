@@ -1,6 +1,5 @@
 /** A program with one large collection of each sort. Run by the long tests of this folder. */
 import { app, type Messages, Rejection, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export type Sort = "map" | "set" | "array" | "names" | "numbers" | "ids" | "cache";
 
@@ -89,4 +88,4 @@ class Warehouse extends Service {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults }).service("warehouse", () => new Warehouse());
+export default app({ version: 1 }).service("warehouse", () => new Warehouse());

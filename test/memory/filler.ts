@@ -1,6 +1,5 @@
 /** A program that goes on making values by itself, and keeps all of them or the last. Run by own-work.ts. */
 import { app, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const range = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
 const text = (bytes: number, i: number): string => Buffer.alloc(bytes, `text ${i} `).toString();
@@ -113,7 +112,7 @@ class Filler extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults })
+export default app({ version: 1 })
   .service("filler", () => new Filler())
   .keyed(() => new Item(), { sleep: false }) // keys that sleep would not fill the heap
   .outside(effects);

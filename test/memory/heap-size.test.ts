@@ -4,7 +4,6 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { maxOldGenerationBytes, oldGenerationBytes, youngGenerationWarning } from "#maceken/node/process/heap-size.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -72,7 +71,7 @@ test("a node warns of such a young generation when it starts", (t) => {
   const program = `
     const { app, startNode } = await import("maceken");
     const onNote = ({ level, message }) => level === "warn" && console.log(message);
-    const node = await startNode({ app: app({ version: 1, defaults: "${newestDefaults}" }), name: "small", data: process.argv[1], onNote });
+    const node = await startNode({ app: app({ version: 1 }), name: "small", data: process.argv[1], onNote });
     await node.stop();`;
   const warningsWith = (semiSpace: number): string => {
     const flags = ["--max-old-space-size=128", `--max-semi-space-size=${semiSpace}`, "--input-type=module"];

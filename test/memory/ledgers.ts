@@ -1,6 +1,5 @@
 /** An app for smaller-heap.long.test.ts: many idle keys, or one large Map in a named service. */
 import { app, type Messages, ref, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Ledger extends Service {
   static readonly messages: Messages<Ledger> = { fill: { creates: true }, size: { readOnly: true } };
@@ -30,6 +29,6 @@ class Office extends Service {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults })
+export default app({ version: 1 })
   .keyed("ledgers/:id", Ledger)
   .service("office", () => new Office());

@@ -1,6 +1,5 @@
 /** A program with large answers. Run by bursts.long.test.ts. */
 import { app, type Messages, Service } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const text = (bytes: number): string => Buffer.alloc(bytes, "report ").toString();
 
@@ -45,6 +44,6 @@ class Reports extends Service {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults })
+export default app({ version: 1 })
   .service("reports", () => new Reports())
   .keyed(() => new Reports());

@@ -2,7 +2,6 @@
  * Looks for what is wrong in the code that it was started with, in one way: `hunt.ts DETECTOR BUDGET_MS BUDGET_POINTS SEED`, with ms of a processor. Says a line now and
  * then, and last of all one line of JSON.
  */
-import { newestDefaults } from "../lib/defaults.ts";
 import {
   crashesInOtherOrders,
   everyFault,
@@ -55,7 +54,6 @@ function goOn(): boolean {
 const suite = detector === "crash points of sleeping keys" ? sleepingSuite : workerSuite;
 const going: Going = {
   suite,
-  defaults: newestDefaults,
   counts,
   parts: new Map(),
   seed,

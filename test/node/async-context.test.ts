@@ -12,7 +12,6 @@ import { after, before, test } from "node:test";
 import { app, effect, Rejection, ref, Service, startNode, watch, type Messages } from "#maceken/index.js";
 import type { EffectContext, MaceNode, Reply } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
@@ -252,7 +251,7 @@ class Shop extends Service<typeof effects> {
 
 const directory = scratchDirectory("context");
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("shop", () => new Shop())
   .service("stock", () => new Stock())
   .outside(effects)

@@ -19,7 +19,6 @@ import {
   type Messages,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
@@ -41,7 +40,7 @@ class Orders extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({ status: ({ message }) => (message === "later" ? 503 : 409) });
 const { node, data } = await started(shop, { name: "shop", http: anyPort });
@@ -123,7 +122,7 @@ test("a mistake in the server's own call has no status, and shows nothing", asyn
 });
 
 test("what a route passes on from its caller is the caller's mistake: a login, or a key", async () => {
-  const carts = app({ version: 1, defaults: newestDefaults })
+  const carts = app({ version: 1 })
     .keyed(() => new Orders())
     .http({ authenticate: () => undefined });
   const { node: keyed } = await started(carts, { name: "carts", http: anyPort });

@@ -10,7 +10,6 @@ import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { postAndRead, type HttpAnswer } from "../lib/post.ts";
 import { appOf } from "../lib/services.ts";
 import { anyPort, started } from "../lib/started-node.ts";
@@ -254,7 +253,7 @@ test("long lists come in parts, in the order of their IDs", async () => {
 });
 
 test("ten thousand peers come in parts, those in trouble first, and turns run meanwhile", async () => {
-  const { kernel } = new TestWorld().node("hub", app({ version: 1, defaults: newestDefaults }));
+  const { kernel } = new TestWorld().node("hub", app({ version: 1 }));
   const { Dashboard } = await import("#maceken/node/operators/dashboard.js");
   for (let i = 0; i < 10_000; i++) kernel.channels.getOrCreate(`peer-${i}`);
   const dashboard = new Dashboard({

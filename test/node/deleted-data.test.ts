@@ -12,7 +12,6 @@ import { promisify } from "node:util";
 import { app, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Past } from "#maceken/node/operators/past.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Echo, Store } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
@@ -95,7 +94,7 @@ for (const [name, more] of [
   ["with an archive", { archive: join(folder, "archive") }],
 ] as const)
   test(`the backup of a node ${name} says whether there is a history`, async () => {
-    const stores = app({ version: 1, defaults: newestDefaults }).keyed(() => new Store());
+    const stores = app({ version: 1 }).keyed(() => new Store());
     for (const historyQuotaBytes of [undefined, 0]) {
       await using run = await started(stores, { ...more, name: "shop", data: join(folder, name), historyQuotaBytes });
       const { node } = run;

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { promisify } from "node:util";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("edited");
@@ -30,7 +29,7 @@ class Orders extends Service {
   async later() { while (!this.isReleased) await this.turn.sleep("10 ms"); return "old"; }
   release() { this.isReleased = true; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("orders", () => new Orders());`;
+export default app({ version: 1 }).service("orders", () => new Orders());`;
 
 const prelude = `import assert from "node:assert/strict";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -94,7 +93,7 @@ describe("an edited service", { concurrency: 2 }, () => {
       const first = orders("a/1");
       assert.equal(await first.place(), "1,true,true");
       edit("+= 1", "+= 10");
-      edit("export default", 'app({ version: 1, defaults: "${newestDefaults}" }); export default');
+      edit("export default", 'app({ version: 1 }); export default');
       await load();
       assert.deepEqual([await first.place(), await orders("b").place()], ["11,true,true", "10,true,true"]);
       await node.stop();`));
@@ -171,7 +170,7 @@ describe("an edited service", { concurrency: 2 }, () => {
         "tenant.js": `import { app } from "maceken";
         import { Orders } from "./orders.js";
         const status = 400 + Number(import.meta.url.at(-1));
-        export default app({ version: 1, defaults: "${newestDefaults}" }).service("orders", () => new Orders()).http({ authenticate: () => new Response("", { status }) });`,
+        export default app({ version: 1 }).service("orders", () => new Orders()).http({ authenticate: () => new Response("", { status }) });`,
         "orders.js": `import { Service } from "maceken";
         export class Orders extends Service { static messages = { place: true }; place() {} }`,
       },
@@ -214,7 +213,7 @@ describe("an edited service", { concurrency: 2 }, () => {
 
   test("leaves the node of another app alone, also if both are of one module", () =>
     run(
-      `edit("export default", 'export const other = app({ version: 1, defaults: "${newestDefaults}" }).service("other", () => new Orders());\\nexport default');
+      `edit("export default", 'export const other = app({ version: 1 }).service("other", () => new Orders());\\nexport default');
       const first = await load();
       const [one, two] = [first.default, first.other].map((app, i) => startNode({ ...options, app, data: "data" + i }));
       const third = await startNode({ ...options, app: (await load("third.ts")).default, data: "third" });
@@ -296,7 +295,7 @@ describe("an edited service", { concurrency: 2 }, () => {
         "plain.cjs": `const { app, Service } = require("maceken");
         const step = require("./step.cjs");
         class Orders extends Service { static messages = { place: true }; n = 0; place() { return (this.n += step); } }
-        module.exports = app({ version: 1, defaults: "${newestDefaults}" }).service("orders", () => new Orders());`,
+        module.exports = app({ version: 1 }).service("orders", () => new Orders());`,
       },
     ));
 });
@@ -321,7 +320,7 @@ describe("a node follows edits only on a positive sign", { concurrency: 2 }, () 
 describe("in development, a node never takes another customer's app", { concurrency: 2 }, () => {
   /** Each node refuses all requests with the name of its app's customer, and the edition of its code. */
   const login = '{ authenticate: () => new Response(tenant + " old", { status: 401 }) }';
-  const made = `app({ version: 1, defaults: "${newestDefaults}" }).service("orders", () => new Orders()).http(${login})`;
+  const made = `app({ version: 1 }).service("orders", () => new Orders()).http(${login})`;
   const tenantModule = (body: string): Record<string, string> => ({
     "tenant.js": `import { app } from "maceken";\nimport { Orders } from "./orders.js";\n${body}`,
     "orders.js": `import { Service } from "maceken";
@@ -366,7 +365,7 @@ describe("in development, a node never takes another customer's app", { concurre
           ...tenantModule(`const tenant = new URL(import.meta.url).searchParams.get("tenant"); ${body}`),
           "base.js": `import { app } from "maceken";
             import { Orders } from "./orders.js";
-            export default app({ version: 1, defaults: "${newestDefaults}" }).service("orders", () => new Orders());`,
+            export default app({ version: 1 }).service("orders", () => new Orders());`,
         },
       ));
 

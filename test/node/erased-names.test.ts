@@ -11,7 +11,6 @@ import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { newestSnapshot } from "#maceken/log/reading/snapshot-reader.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -83,7 +82,7 @@ class Shelf extends Service {
   }
 }
 
-const club = app({ version: 1, defaults: newestDefaults })
+const club = app({ version: 1 })
   .service("shelf", () => new Shelf())
   .keyed("teams/:id", Team)
   .outside(effects);

@@ -12,7 +12,6 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { notePrinter } from "#maceken/observe/format/notes.js";
 import type { EffectReports } from "#maceken/observe/state/effects.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post } from "../lib/post.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -65,7 +64,7 @@ class Printer extends Service<typeof ways & typeof plain> {
   }
 }
 
-const printing = app({ version: 1, defaults: newestDefaults })
+const printing = app({ version: 1 })
   .service("printer", () => new Printer())
   .outside({ ...ways, ...plain })
   .http({ status: () => Number(bug({})) })

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { app, startNode, type App } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, FaultyCounter } from "../lib/services.ts";
 
@@ -36,7 +35,7 @@ test("messages and services that do not exist are counted together", async () =>
 });
 
 test("of hundreds of handlers, each has its own", async () => {
-  let shop = app({ version: 1, defaults: newestDefaults }) as any;
+  let shop = app({ version: 1 }) as any;
   for (const n of numbers) shop = shop.service(`orders${n}`, () => new FaultyCounter());
   const found = await handlersAfter(
     "large",
@@ -47,7 +46,7 @@ test("of hundreds of handlers, each has its own", async () => {
 });
 
 test("services for any number of keys are counted together", async () => {
-  const shop = app({ version: 1, defaults: newestDefaults }).keyed(() => new FaultyCounter());
+  const shop = app({ version: 1 }).keyed(() => new FaultyCounter());
   const found = await handlersAfter("keyed", shop, [...numbers.map((n) => `${n}/add`), "ann/fail", "bob/none"]);
   assert.deepEqual(found, { "*.add": many, "*.fail": 1, others: 1 });
 });

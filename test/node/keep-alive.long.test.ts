@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 
 const folder = new Folder();
@@ -25,7 +24,7 @@ class Job extends Service {
   isOpen() { return this.open; }
   enter() { return "done"; }
 }
-const options = { app: app({ version: 1, defaults: "${newestDefaults}" }).service("job", () => new Job()).outside(effects), name: "n", data: process.argv[2], onNote() {} };
+const options = { app: app({ version: 1 }).service("job", () => new Job()).outside(effects), name: "n", data: process.argv[2], onNote() {} };
 const json = { "content-type": "application/json" };
 const post = (method, signal) => new Request("http://x/job/" + method, { method: "POST", headers: json, body: "[]", signal });
 `;
@@ -35,7 +34,7 @@ const scripts = {
   "an effect that pauses between its tries": 'return sharedNode(options).client("job").retry();',
   "a call behind a guard":
     'const job = (await startNode(options)).client("job"); await job.later(); return job.enter();',
-  "a key in another part": `const node = await startNode({ ...options, app: app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Job()), parts: 2 });
+  "a key in another part": `const node = await startNode({ ...options, app: app({ version: 1 }).keyed(() => new Job()), parts: 2 });
     for (const key of ["a", "b", "c"]) await node.client(key).sleep();
     await node.stop(); // Parts listen for each other.
     return "done";`,

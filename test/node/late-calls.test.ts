@@ -9,7 +9,6 @@ import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
 import { app, client, type Messages, Service } from "#maceken/index.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -52,7 +51,7 @@ function release(name: string): void {
   for (const resolve of waiting.get(name)!) resolve();
 }
 
-const houses = app({ version: 1, defaults: newestDefaults })
+const houses = app({ version: 1 })
   .keyed("houses/:house", Door)
   .keyed("houses/:house/gates/:id", Gate, { needsOwner: false })
   .http({ authenticate });

@@ -5,7 +5,6 @@ import { setImmediate } from "node:timers/promises";
 import { app, ref, Service } from "maceken";
 import { z } from "zod";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -41,7 +40,7 @@ class Orders extends Service {
 }
 
 test("both nodes name the message, the reason and the time, and each sort of call goes on in its way", async () => {
-  const base = app({ version: 1, defaults: newestDefaults, failure: "hold" });
+  const base = app({ version: 1, failure: "hold" });
   const billing = await started(
     base.service("till", () => new Till()),
     { name: "billing", listen: anyPort, accept: "any" },
@@ -88,7 +87,7 @@ test("both nodes name the message, the reason and the time, and each sort of cal
 
 test("dropping all letters also stops the calls whose try is under way", async () => {
   release.fits = false;
-  const base = app({ version: 1, defaults: newestDefaults, failure: "hold" });
+  const base = app({ version: 1, failure: "hold" });
   const shop = await started(
     base.service("till", () => new Till()).service("orders", () => new Orders()),
     { name: "billing" },

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app, client, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 
@@ -64,7 +63,7 @@ class Orders extends Service<{}, User> {
 
 const notes: string[] = [];
 const shopWith = (exactPaths?: false) =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .service("orders", () => new Orders())
     .http({
       basePath: "/api",

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { app, startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, Recorder, Relay } from "../lib/services.ts";
@@ -113,7 +112,7 @@ describe("a node", () => {
   });
 
   it("whose birth fails rejects, holds nothing, and can be born later", async () => {
-    const broken = app({ version: 1, defaults: newestDefaults }).service("bank", (): Recorder => {
+    const broken = app({ version: 1 }).service("bank", (): Recorder => {
       throw new Error("not today");
     });
     await assert.rejects(startNode({ app: broken, name: "bank", data: join(root, "stillborn") }), /not today/);

@@ -11,7 +11,6 @@ import * as v from "valibot";
 import { z } from "zod";
 import * as mini from "zod/mini";
 import { app, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 
 /** `wrong` is JSON that the document must refuse. An answer that JSON cannot carry gets 406, which the document describes too. */
@@ -190,7 +189,7 @@ class Answers extends Service {
 for (const [row, [, [, answers]]] of rows.entries())
   Object.assign(Answers.prototype, { [`get${row}`]: (index: number) => answers[index] });
 
-const served = app({ version: 1, defaults: newestDefaults })
+const served = app({ version: 1 })
   .service("answers", () => new Answers())
   .http({ openapi: true });
 const { url: origin } = await started(served, { name: "shop", http: anyPort });

@@ -16,7 +16,6 @@ import { describe } from "#maceken/node/openapi/document.js";
 import { Schemas } from "#maceken/node/openapi/json-schemas.js";
 import { classesOfApp } from "#maceken/node/openapi/service-classes.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Counter } from "../lib/services.ts";
 
@@ -67,7 +66,7 @@ class Orders extends Service {
 }
 
 let births = 0;
-const shop = app({ version: 3, defaults: newestDefaults }).service("orders", () => new Orders());
+const shop = app({ version: 3 }).service("orders", () => new Orders());
 
 function documentOf(given: object): { readonly document: any; readonly warnings: readonly string[] } {
   const { at, warnings } = describe(given as AppDefinition, classesOfApp(given as AppDefinition, "shop"), "shop");
@@ -153,7 +152,7 @@ test("a shared schema has one name, another of the same name gets its own, and e
 });
 
 test("names of operations differ, whatever the services are called", () => {
-  const twins = app({ version: 1, defaults: newestDefaults })
+  const twins = app({ version: 1 })
     .service("a.b", () => new Counter())
     .service("a-b", () => new Counter());
   const ids = Object.values<any>(documentOf(twins).document.paths).map(({ post }) => post.operationId);
@@ -222,7 +221,7 @@ test("a mounted document says where it is mounted, and leaves the framework its 
 });
 
 test("keyed services are described before there is one, which leaves no trace in the node", async (t) => {
-  const keyed = app({ version: 1, defaults: newestDefaults }).keyed((key) => {
+  const keyed = app({ version: 1 }).keyed((key) => {
     if (!key.startsWith("c")) throw new Error("not a customer");
     return new Counter();
   });

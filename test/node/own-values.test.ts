@@ -15,7 +15,6 @@ import {
   type Outcome,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
@@ -142,7 +141,7 @@ class Shop extends Service<typeof effects> {
   }
 }
 
-const shopApp = app({ version: 1, defaults: newestDefaults })
+const shopApp = app({ version: 1 })
   .service("shop", () => new Shop())
   .outside(effects);
 

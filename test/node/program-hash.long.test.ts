@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("program-hash");
@@ -34,7 +33,7 @@ class Store extends Service {
   fill() { for (let id = 0; id <= 1000; id++) direct(Item, "a", String(id)).make(); }
   enter() { process.tries = (process.tries ?? 0) + 1; direct(Item, "a", String(++this.last)).make(); return process.tries > 1 ? "held" : "not held"; }
 }
-const shop = app({ version: 1, defaults: "${newestDefaults}" }).keyed("stores/:store", Store).keyed("stores/:store/items/:id", Item);
+const shop = app({ version: 1 }).keyed("stores/:store", Store).keyed("stores/:store/items/:id", Item);
 const onNote = ({ message }) => message.includes("items.all is ") && console.log(message.split("because ")[1]);
 const node = await startNode({ name: "shop", data: process.argv[2], app: shop, onNote });
 if (process.argv[3] === "fill") await node.client("stores")("a").fill();

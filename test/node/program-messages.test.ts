@@ -5,7 +5,6 @@ import { app, client, direct, type Messages, ref, Service } from "maceken";
 import { always, call, check, world } from "maceken/check";
 import { simulate } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 
 class Safe extends Service {
@@ -40,7 +39,7 @@ class Safe extends Service {
   }
 }
 
-const vault = app({ version: 1, defaults: newestDefaults }).keyed("safes/:id", Safe).http({ openapi: true });
+const vault = app({ version: 1 }).keyed("safes/:id", Safe).http({ openapi: true });
 
 for (const parts of [undefined, 2])
   test(`no request over HTTP reaches it or its kept answer, in ${parts ?? "no"} parts`, async () => {
@@ -79,7 +78,7 @@ test("`system.client` is admitted, also after a wait, and services are not", asy
 
 test("the clients of a world count as the program", async () => {
   const filled = world({
-    nodes: { vault: app({ version: 1, defaults: newestDefaults }).service("safe", () => new Safe("")) },
+    nodes: { vault: app({ version: 1 }).service("safe", () => new Safe("")) },
     clients: { ann: [call<Safe>("vault/safe").fill()] },
     properties: [always("empty", (view) => view.services<Safe>("safe").every(({ fills }) => fills === 0))],
   });

@@ -88,7 +88,7 @@ type Options = Partial<NodeOptions<any>> &
 function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
   const data = mkdtempSync(join(root, "data-"));
   return async (version: number, options: Options = {}): Promise<Program> => {
-    const { server = createServer(), hasRoutes = true, defaults, ...others } = { defaults: newestDefaults, ...options };
+    const { server = createServer(), hasRoutes = true, defaults, ...others } = { ...options };
     let onTakenOver!: () => void;
     const taken = new Promise<void>((resolve) => (onTakenOver = resolve));
     const authenticate = async (): Promise<string> => typeof (await node.client("counter").add(0));
@@ -459,7 +459,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("fails no request to a key of another part, while each part is taken over", async (t) => {
     const start = programs(t);
     const startPart = (index: number): Promise<Program> =>
-      start(1, { app: app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter()), part: `${index}/2` });
+      start(1, { app: app({ version: 1 }).keyed(() => new Counter()), part: `${index}/2` });
     const old = [await startPart(0), await startPart(1)];
     const { port } = old[1 - partOf("counter", 2)]!;
     const finish = load(t, port);
@@ -590,8 +590,7 @@ describe("The option `server`", () => {
       server,
       followEdits: true,
     };
-    const edit = () =>
-      sharedNode({ ...usual, app: app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter()) });
+    const edit = () => sharedNode({ ...usual, app: app({ version: 1 }).keyed(() => new Counter()) });
     const node = edit();
     t.after(node.stop);
     server.on("request", node.middleware);

@@ -48,10 +48,10 @@ class Cart extends Service<{}, Seen> {
 
 const authenticate = ({ url }: { url: string }, asked: AskedMessage): Seen => ({ id: "ann", url, asked });
 // With `exactPaths`, most of the spellings below would not reach `authenticate`.
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({ authenticate, basePath: "/api", exactPaths: false });
-const carts = app({ version: 1, defaults: newestDefaults })
+const carts = app({ version: 1 })
   .keyed((customer) => new Cart(customer))
   .http({ authenticate });
 
@@ -230,7 +230,7 @@ test("without `defaults`, the node warns at its start of an `authenticate` that 
   for (const source of complete) assert.equal(noteFor(withKeys, source), undefined, source);
   assert.ok(noteFor(withoutKeys, "(request, { message } = {}) => message"));
   assert.equal(noteFor(withoutKeys, "(request, secret = 1) => secret"), undefined);
-  const newest = app({ version: 1, defaults: newestDefaults }).keyed("carts/:customer", Cart);
+  const newest = app({ version: 1 }).keyed("carts/:customer", Cart);
   for (const source of missing) assert.equal(noteFor(newest, source), undefined, source);
 
   const warnings: string[] = [];

@@ -13,7 +13,6 @@ import { FreezingDisk } from "#maceken/log/disk/freezing-disk-node.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { callControl } from "#maceken/node/operators/control-socket.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -31,7 +30,7 @@ class Feed extends Service {
 
 test("a reader beside a busy node", async (t) => {
   const data = join(folder, "data");
-  const feeds = app({ version: 1, defaults: newestDefaults }).service("feed", () => new Feed());
+  const feeds = app({ version: 1 }).service("feed", () => new Feed());
   const { node } = await started(feeds, { name: "feed", data, audit: "off", historyQuotaBytes: 0 });
   await until("the node takes commands", () => callControl(data, { command: "status" }));
   const fillSegment = async (): Promise<void> => {

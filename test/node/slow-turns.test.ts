@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import { app, direct, durable, ref, Rejection, Service, type Messages } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
 
@@ -113,7 +112,7 @@ class Shelf extends Service {
 }
 
 test("the runs of a repeated turn count as one turn, which takes their sum", async () => {
-  const shelves = app({ version: 1, defaults: newestDefaults, parts: false }).keyed("shelves/:id", Shelf);
+  const shelves = app({ version: 1, parts: false }).keyed("shelves/:id", Shelf);
   const { node, notes } = await started(shelves, { name: "n", slowTurnMs: 15 });
   const before = timesBusy;
   await node.client("shelves")("0").fill();

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import { attentionOf } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const effects = { listen: effect(async () => null) };
@@ -44,7 +43,7 @@ class Parcel extends Service<typeof effects> {
 
 for (const sleeps of [false, true])
   test(`jobs of ${sleeps ? "sleeping" : "awake"} keys that have long waited for an answer share one notice`, async () => {
-    const clinic = app({ version: 1, defaults: newestDefaults }).service("lab", () => new Lab());
+    const clinic = app({ version: 1 }).service("lab", () => new Lab());
     const withOrders = clinic.keyed("orders/:id", Order, { history: "1 d" }).outside(effects);
     const node = new KernelOnFiles(withOrders, { sleepsNow: () => sleeps });
     for (const [id, how] of ["call", "call", "effect", "sleep"].entries()) node.call(`orders.--${id}.place`, [how]);
@@ -63,7 +62,7 @@ for (const sleeps of [false, true])
 
 for (const sleeps of [false, true])
   test(`of ${sleeps ? "sleeping" : "awake"} keys that wait, the notice names the one that fails`, async () => {
-    const depot = app({ version: 1, defaults: newestDefaults }).keyed("parcels/:id", Parcel).outside(effects);
+    const depot = app({ version: 1 }).keyed("parcels/:id", Parcel).outside(effects);
     const node = new KernelOnFiles(depot, { sleepsNow: () => sleeps });
     node.ask("parcels.--slow.send");
     node.settle();

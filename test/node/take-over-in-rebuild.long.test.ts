@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
@@ -22,7 +21,7 @@ const program = (group: string): string => `const { app, list, Service } = requi
     write() { return (this.sum += this.read()); }
     later() { this.turn.send(this.write); }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
+  exports.default = app({ version: 1 }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
 
 test("waiting readers and writers are asked to retry, and stored work goes on in the new process", async (t) => {
   const data = scratchDirectory("take-over");

@@ -13,7 +13,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { app } from "#maceken/index.js";
 import { beginHandOver } from "#maceken/node/handover/old-same-machine.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { anyPort, started, type StartOptions } from "../lib/started-node.ts";
@@ -22,8 +21,7 @@ import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
 const root = scratchDirectory("take-over");
 
-const version = (number: number) =>
-  app({ version: number, defaults: newestDefaults }).service("counter", () => new UpgradedCounter());
+const version = (number: number) => app({ version: number }).service("counter", () => new UpgradedCounter());
 
 async function start(data: string, number: number, options: StartOptions<unknown> = {}, app = version(number)) {
   let left!: () => void;

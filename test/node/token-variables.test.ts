@@ -62,7 +62,7 @@ test("an earlier program ignores them, and warns once of each that it has not re
 test("a mounted dashboard warns once that they do not protect it", async () => {
   const named: string[] = [];
   await using node = await startNode({
-    app: app({ version: 1, defaults: newestDefaults }).keyed("carts/:id", Cart),
+    app: app({ version: 1 }).keyed("carts/:id", Cart),
     name: "shop",
     data: scratchDirectory("token-variables"),
     onNote: ({ message }) => named.push(...(message.match(/MACEKEN_\w+/g) ?? [])),

@@ -17,7 +17,6 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { deskApp } from "../keys/desk.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { listening } from "../lib/listening.ts";
 import { post } from "../lib/post.ts";
@@ -63,7 +62,7 @@ class Shop extends Service<{ mail: (args: [string]) => Promise<string> }> {
 const apps = {
   carrier: appOf({ carrier: Scripted }),
   stock: appOf({ stock: Scripted }),
-  shop: app({ version: 1, defaults: newestDefaults })
+  shop: app({ version: 1 })
     .service("shop", () => new Shop())
     .outside({
       async mail([text]: [string]) {
@@ -223,7 +222,7 @@ test("a request is named by its route, and a caller cannot invent routes", async
 });
 
 test("a key is an attribute, and no part of a route or of the name of a span", async () => {
-  const keyed = app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter());
+  const keyed = app({ version: 1 }).keyed(() => new Counter());
   const { node } = await started(keyed, { name: "by-key" });
   await node.client("ann@example.org").addLater(1);
   assert.equal(await routeOf(() => node.fetch(posted("/bob/add"))), "/{key}/add");
@@ -270,7 +269,7 @@ test("a message that wakes its key has one span and one time under its name, and
       this.count++;
     }
   }
-  const tallies = app({ version: 1, defaults: newestDefaults }).keyed("tallies/:id", Tally);
+  const tallies = app({ version: 1 }).keyed("tallies/:id", Tally);
   const { node } = await started(tallies, { name: "tallies", admin: at() });
   const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();

@@ -8,7 +8,6 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { app, type Deferred, list, type Messages, type MetricCounts, Service, watch } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { remainingJobsNote } from "#maceken/observe/state/remaining-jobs.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { anyPort, started, urlOf } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -83,7 +82,7 @@ class Inbox extends Ticket {
 }
 
 const desk = (version = 1) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .service("inbox", () => new Inbox("", ""))
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });

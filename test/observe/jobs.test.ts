@@ -6,7 +6,6 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { app, effect, Service, type EffectContext, type Messages } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -40,7 +39,7 @@ class Job extends Service<typeof effects> {
 }
 
 test("the commands name the key of a job and its values, and no internal object", async () => {
-  const jobs = app({ version: 1, defaults: newestDefaults }).keyed("jobs/:id", Job).outside(effects);
+  const jobs = app({ version: 1 }).keyed("jobs/:id", Job).outside(effects);
   const { node, data } = await started(jobs);
   const job = node.client("jobs")("north");
   await job.start();

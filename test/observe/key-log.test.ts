@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 
@@ -37,7 +36,7 @@ export class Order extends Service {
   }
 }
 export class Desk extends Order {}
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("till", () => new Till()).service("desk", () => new Desk())
+export default app({ version: 1 }).service("till", () => new Till()).service("desk", () => new Desk())
   .keyed("orders/:id", Order).outside({ reserve: effect(async () => {}) });`;
 
 for (const NODE_ENV of ["production", "development"])

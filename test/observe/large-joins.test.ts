@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { app, Service, type Messages } from "#maceken/index.js";
 import { waitText } from "#maceken/observe/format/phrase.js";
 import { suspendedCallReports, suspendedCallText } from "#maceken/observe/state/suspended.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 class Poll extends Service {
@@ -20,7 +19,7 @@ test("a large join is described by its total, and a small one by what it waits f
   const world = new TestWorld();
   const node = world.node(
     "a",
-    app({ version: 1, defaults: newestDefaults }).service("poll", () => new Poll()),
+    app({ version: 1 }).service("poll", () => new Poll()),
   );
   node.ask("poll.ask", [1_500, 300]);
   node.ask("poll.ask", [2, 1]);

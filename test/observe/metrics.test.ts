@@ -12,7 +12,7 @@ import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import type { MetricCounts } from "#maceken/service/metric-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults, noDefaults } from "../lib/defaults.ts";
+import { noDefaults } from "../lib/defaults.ts";
 import { Counter, Store } from "../lib/services.ts";
 
 const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
@@ -80,7 +80,7 @@ test("times are histograms by handler and effect, and further handlers are count
 });
 
 test("the program's own metrics are read from the state; one that throws is left out and noted", () => {
-  const definition = app({ version: 1, defaults: newestDefaults })
+  const definition = app({ version: 1 })
     .service("shop", () => new Store())
     .metrics({
       shop_orders: ({ shop }) => shop.values.size,
@@ -105,13 +105,13 @@ test("the program's own metrics are read from the state; one that throws is left
     "the metric shop_text cannot be read: it returned no number",
   ]);
   for (const name of ["maceken_x", "a-b", ""])
-    assert.throws(() => app({ version: 1, defaults: newestDefaults }).metrics({ [name]: () => 1 }), {
+    assert.throws(() => app({ version: 1 }).metrics({ [name]: () => 1 }), {
       code: "MK_APP_INVALID",
     });
 });
 
 test("metrics of keyed services find a service by its key, and list keys", () => {
-  const definition = app({ version: 1, defaults: newestDefaults })
+  const definition = app({ version: 1 })
     .keyed(() => new Counter())
     .metrics({
       ann: (carts) => carts["ann@example.org"]!.count,
@@ -148,11 +148,11 @@ test("without `defaults`, an optional second parameter is the metric's own, unle
     [1, 2, 3, 4, 5, 5],
   );
   // @ts-expect-error: a required second parameter always gets the counts.
-  app({ version: 1, defaults: newestDefaults }).metrics({ wrong: (_: object, state: string) => state.length });
+  app({ version: 1 }).metrics({ wrong: (_: object, state: string) => state.length });
 });
 
 test("an optional second parameter gets the counts", () => {
-  const definition = app({ version: 1, defaults: newestDefaults }).metrics({
+  const definition = app({ version: 1 }).metrics({
     optional: (_, counts?: MetricCounts) => counts?.keys() ?? 0,
     defaulted: (_, counts = { keys: () => 0 } as MetricCounts) => counts.keys(),
   }) as unknown as AppDefinition;

@@ -8,7 +8,6 @@ import { inspectState } from "#maceken/observe/state/inspect.js";
 import { printService, printView } from "#maceken/observe/format/print-view.js";
 import { printPending } from "#maceken/observe/state/pending.js";
 import type { ContainerView } from "#maceken/observe/format/view.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -19,7 +18,7 @@ function node(fields: string, born = ""): TestNode {
     programVersion(`
     class Item { constructor(n) { this.n = n; } }
     class Bank extends Service { ${fields} born() { ${born} } tick() {} onAnswer() {} }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank());`),
+    exports.default = app({ version: 1 }).service("bank", () => new Bank());`),
   );
   test.pass(10);
   return a;

@@ -6,7 +6,6 @@ import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { requireDirectory } from "#maceken/observe/log/read-directory.js";
 import { streamTurns } from "#maceken/observe/log/read-turns.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { started } from "../lib/started-node.ts";
 
 class Board extends Service {
@@ -16,7 +15,7 @@ class Board extends Service {
     this.text = String(number).padEnd(300_000, ".");
   }
 }
-const office = app({ version: 1, defaults: newestDefaults }).service("board", () => new Board());
+const office = app({ version: 1 }).service("board", () => new Board());
 
 for (const historyQuotaBytes of [0, 2 ** 30])
   test(`a snapshot replaces the turns that are being read, with ${historyQuotaBytes} bytes of history`, async () => {

@@ -12,7 +12,6 @@ import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/descri
 import { GraphPaths } from "#maceken/observe/state/graph-paths.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { firstDefaults } from "#maceken/service/defaults.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Counter } from "../lib/services.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -33,7 +32,7 @@ const programOf = (bodies: readonly string[]): string => `
     onTick() {}
     fail() { throw new Error("no\\nway"); }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank()).outside({ mail: () => 1 });`;
+  exports.default = app({ version: 1 }).service("bank", () => new Bank()).outside({ mail: () => 1 });`;
 
 function wordsOf(a: TestNode, first = 1): TurnDescription[] {
   const app = {
@@ -296,7 +295,7 @@ test("the turn that creates a key shows the values of its fields", () => {
       title = ""; #tags = ["new"];
       create(title) { this.title = title; }
     }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Ticket());`;
+    exports.default = app({ version: 1 }).keyed(() => new Ticket());`;
   const a = new TestWorld().node("a", programVersion(program));
   const from = a.kernel.executed + 1;
   a.value("t1.create", "No sound");
@@ -316,7 +315,7 @@ test("a request that erases a key is the input of its turn, although the turn en
       leave() { this.turn.erase(); }
       leaveLater() { this.turn.send(this.leave); }
     }
-    exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Job());`;
+    exports.default = app({ version: 1 }).keyed(() => new Job());`;
   const test = new TestWorld();
   const a = test.node("a", programVersion(program), ["b"]);
   for (const [method, options, input] of [

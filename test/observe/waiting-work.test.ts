@@ -11,7 +11,6 @@ import type { TurnDescription } from "#maceken/observe/log/describe-turn.js";
 import { Hits } from "#maceken/observe/state/hits.js";
 import { searchState } from "#maceken/observe/state/search-state.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { type TestNode, TestWorld } from "../lib/test-world.ts";
 import { attentionOf } from "#maceken/node/operators/attention.js";
@@ -30,7 +29,7 @@ function nodeWith(members: string): TestNode {
       ${members}
     }
     class Named extends Job {}
-    exports.default = app({ version: 1, defaults: "${newestDefaults}", failure: "hold" }).service("job", () => new Named()).keyed(() => new Job());`;
+    exports.default = app({ version: 1, failure: "hold" }).service("job", () => new Named()).keyed(() => new Job());`;
   return new TestWorld().node("a", programVersion(program));
 }
 

@@ -3,7 +3,6 @@
  * It needs `app`, `Service` and `Messages`. `note`: the statement that appends to its list, which a dependency may do.
  * `isExported`: whether its module exports the class.
  */
-import { newestDefaults } from "../lib/defaults.ts";
 export const counterText = ({
   note = "this.seen.push(by)",
   isExported = false,
@@ -18,4 +17,4 @@ export const counterText = ({
       return String(new Error(reason.text).stack);
     }
   }
-  const counter = app({ version: 1, defaults: "${newestDefaults}" }).service("counter", () => new Counter());`;
+  const counter = app({ version: 1 }).service("counter", () => new Counter());`;

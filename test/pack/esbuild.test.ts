@@ -7,7 +7,6 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { build } from "esbuild";
-import { newestDefaults } from "../lib/defaults.ts";
 import { servicesModule } from "../lib/harness.ts";
 import { linkedProject, packInto, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -112,7 +111,7 @@ test("the service library is compiled already, for bundles and for sources, and 
         kept.add(placeOf(name));
         return kept.members.map(({ ref: { address } }) => address).sort().join() + (kept instanceof LeafSet);
       });
-      const leaves = app({ version: 1, defaults: "${newestDefaults}" }).service("leaves", () => new Scripted(new LeafSet(placeOf("own"), 4)));
+      const leaves = app({ version: 1 }).service("leaves", () => new Scripted(new LeafSet(placeOf("own"), 4)));
       const node = await startNode({ app: leaves, name: "own", data: "leaves" });
       console.log(await node.client("leaves").run(add, process.argv[2]!));
       await node.stop();`,

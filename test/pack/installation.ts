@@ -4,7 +4,6 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { post as postTo } from "../lib/post.ts";
 import { Started } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
@@ -22,7 +21,7 @@ const files = {
   // Without synchronous hooks, only the thread for hooks finds TypeScript behind this name.
   "book.ts": `import { app } from "maceken";
     import { Page } from "./page.js";
-    export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("pages/:id", Page);`,
+    export default app({ version: 1 }).keyed("pages/:id", Page);`,
   "the spy.cjs": readFileSync(join(repository, "test/pack/thread-spy.cjs"), "utf8"),
   "imported.mjs": 'import "./the spy.cjs";',
 };

@@ -9,7 +9,6 @@ import Module from "node:module";
 import { join, resolve } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { packInto, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { type GitServer, serveThisTree } from "./git-server.ts";
@@ -23,7 +22,7 @@ class Counter extends Service {
   total: number = 0;
   add(): number { return (this.total += 1001); }
 }
-const counting = app({ version: 1, defaults: "${newestDefaults}" }).service("counter", () => new Counter());
+const counting = app({ version: 1 }).service("counter", () => new Counter());
 const node = await startNode({ app: counting, name: "counter", data: "data" });
 console.log(await node.client("counter").add());
 await node.stop();

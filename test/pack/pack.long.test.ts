@@ -17,7 +17,6 @@ import {
   writeFiles,
   type Tarball,
 } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeBlocks, links, modules } from "../lib/markdown.ts";
 import { post } from "../lib/post.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -368,7 +367,7 @@ describe("the tutorial's services, installed", () => {
       "plain.mjs": [
         'import { app, Service, startNode } from "maceken";',
         "class Plain extends Service {}",
-        `await startNode({ app: app({ version: 1, defaults: "${newestDefaults}" }).service("plain", () => new Plain()), name: "plain", data: "data/plain" });`,
+        `await startNode({ app: app({ version: 1 }).service("plain", () => new Plain()), name: "plain", data: "data/plain" });`,
       ].join("\n"),
     });
     const { status, stderr } = spawnSync(process.execPath, ["plain.mjs"], {

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { defaultSegmentBytes } from "#maceken/log/writing/turn-log-options.js";
 import { installedProject, packInto, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Started } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
@@ -32,7 +31,7 @@ const files = {
       add() { return ++this.total; }
       fill() { this.text = String(this.total++).padEnd(1_000_000, "x"); }
     }
-    export default app({ version: 1, defaults: "${newestDefaults}" }).service("counter", () => new Counter());`,
+    export default app({ version: 1 }).service("counter", () => new Counter());`,
   "main.ts": `import { startNode } from "maceken";
     import app from "./counter.ts";
     const node = await startNode({ app, name: "small", data: process.argv[2], http: "127.0.0.1:0" });

@@ -11,7 +11,6 @@ import { dirname, join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 import { S3Server, useS3 } from "../archive/s3-server.ts";
 import { pack, packInto, removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
@@ -180,7 +179,7 @@ describe("installed by pnpm from a checkout that is gone", () => {
       "  static messages = { start: true }; last = 0;",
       "  start() { this.last = ++shared.ticks; }",
       "}",
-      `export default app({ version: 1, defaults: "${newestDefaults}" }).service("clock", () => new Clock());`,
+      `export default app({ version: 1 }).service("clock", () => new Clock());`,
     ];
     fs.writeFileSync(join(installation.folder, "clock.ts"), lines.join("\n"));
     const { stdout, stderr } = await installation.start(["check", "clock.ts"]).ended;

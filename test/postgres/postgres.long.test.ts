@@ -19,7 +19,6 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { effectsTable } from "#maceken/postgres/transaction.js";
 import { messagesTable } from "#maceken/postgres/messages.js";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { NodeProcess } from "../../examples/lib/node-process.ts";
 import { docstringExamples, needsDatabase, writeExamples } from "../lib/docstring-examples.ts";
@@ -226,7 +225,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
     const Ledger = declaring(Recorder, { messages: { put: { from: "peers" } } });
     const start = (name: string) =>
       startNode({
-        app: app({ version: 1, defaults: newestDefaults })
+        app: app({ version: 1 })
           .service("ledger", () => new Ledger())
           .service("database", () => new DatabaseMessages())
           .outside(postgresMessages(pool, { pollMs: 10 })),

@@ -19,7 +19,7 @@ const write = { op: "write" } as const;
 const transaction = ["/items/1", "/items/2"].map((callee) => ({ op: "direct", callee, body: [write] }) as const);
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
-  ...{ defaults: newestDefaults, peerDefaults: newestDefaults },
+  ...{ peerDefaults: newestDefaults },
   ...{ fair: true, recordsKeys: true, limits: { backlogBytes: 8_000 } },
   effects: { rate: { count: 2, per: 10 } },
   history: [

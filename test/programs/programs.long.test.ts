@@ -12,7 +12,7 @@ import { runProgram } from "./run.ts";
 
 for (const [title, program] of Object.entries(found))
   test(`with the newest defaults too, ${title}`, async () => {
-    const { violations } = await runProgram({ ...program, defaults: newestDefaults, peerDefaults: newestDefaults });
+    const { violations } = await runProgram({ ...program, peerDefaults: newestDefaults });
     assert.deepEqual(violations, []);
   });
 

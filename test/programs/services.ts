@@ -17,7 +17,6 @@ import {
   type Outcome,
   type Timer,
 } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Cell } from "./first-writes.ts";
 import type { Facts, Failure, Ledger } from "./ledger.ts";
 import { Meter, meterEffects } from "./meters.ts";
@@ -772,4 +771,4 @@ export function peerOf({ peerDefaults }: Program) {
     .outside(effects);
 }
 
-export const witnessApp = app({ version: 1, defaults: newestDefaults }).service("witness", () => new Witness());
+export const witnessApp = app({ version: 1 }).service("witness", () => new Witness());

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref } from "#maceken/index.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf, Recorder, script, Scripted, upTo } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { helloFrame, messageFrame, requestPayload } from "../lib/written.ts";
@@ -49,7 +48,7 @@ function sentBy(body: Parameters<typeof script>[0]): [got: unknown[], kept: unkn
   const world = new TestWorld();
   const a = world.node(
     "a",
-    app({ version: 1, defaults: newestDefaults }).service("it", () => new Scripted([])),
+    app({ version: 1 }).service("it", () => new Scripted([])),
     ["b"],
   );
   const b = world.node("b", appOf({ list: Recorder }));

@@ -10,7 +10,6 @@ import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { app, ref, Rejection, Service, type Messages } from "#maceken/index.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 import { written } from "../lib/written.ts";
@@ -46,7 +45,7 @@ class Stock extends Service {
 
 test("a node answers the frames of the conversation with those that the page shows", () => {
   const world = new TestWorld();
-  const stock = app({ version: 1, defaults: newestDefaults }).service("stock", () => new Stock());
+  const stock = app({ version: 1 }).service("stock", () => new Stock());
   const { kernel } = world.node("stock", stock);
   world.node("python", stock);
   world.pass(20);

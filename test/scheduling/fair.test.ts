@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { app } from "#maceken/index.js";
 import { org, range, seat, Tenants, tenants } from "./tenants.ts";
@@ -269,5 +268,5 @@ describe("timers", () => {
 });
 
 test("`fair` is a boolean", () => {
-  assert.throws(() => app({ version: 1, defaults: newestDefaults, fair: "yes" as never }), { code: "MK_APP_INVALID" });
+  assert.throws(() => app({ version: 1, fair: "yes" as never }), { code: "MK_APP_INVALID" });
 });

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { range } from "./tenants.ts";
 
@@ -63,7 +62,7 @@ class Office extends Service<typeof effects> {
 }
 
 const post = (fair: boolean) =>
-  app({ version: 1, defaults: newestDefaults, fair })
+  app({ version: 1, fair })
     .service("office", () => new Office())
     .keyed("readers/:id", Reader)
     .outside(effects);

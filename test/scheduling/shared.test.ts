@@ -78,7 +78,7 @@ class Member extends Actor {
 }
 
 const actors = (fair: boolean, setting: { defaults?: DefaultsVersion } = {}) =>
-  app({ version: 1, defaults: newestDefaults, fair, ...setting })
+  app({ version: 1, fair, ...setting })
     .service("audit", () => new Actor("audit"))
     .service("gateway", () => new Actor("gateway"))
     .keyed("orgs/:org", Tenant)

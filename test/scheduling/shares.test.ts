@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { Org, org, range } from "./tenants.ts";
 
@@ -27,7 +26,7 @@ class Plan extends Service {
   }
 }
 
-const plans = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+const plans = app({ version: 1, failure: "hold" })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/plans/:id", Plan, { needsOwner: false });
 const plan = (of: string, id: number): string => `${org(of)}.--plans.--${id}`;

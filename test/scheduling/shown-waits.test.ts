@@ -7,7 +7,6 @@ import { describe, test } from "node:test";
 import { app, type Deferred, type Messages, Service } from "#maceken/index.js";
 import { enoughMemory, type KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { type BacklogReport, mergeBacklogs } from "#maceken/observe/state/backlog.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf, FaultyCounter, Relay } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
@@ -34,7 +33,7 @@ class Printer extends Service {
 
 const printerWith = (limits: Partial<KernelLimits> = {}): KernelOnFiles =>
   new KernelOnFiles(
-    app({ version: 1, defaults: newestDefaults }).service("printer", () => new Printer()),
+    app({ version: 1 }).service("printer", () => new Printer()),
     { limits },
   );
 

@@ -1,7 +1,6 @@
 /** An app with tenants whose handlers report what runs, and a kernel for it whose keys sleep when the test says so. */
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 /** Called by handlers, so a turn that is undone shows too. */
@@ -138,7 +137,7 @@ export class Desk extends Service<typeof effects> {
 }
 
 export const tenants = (fair: boolean, version = 1) =>
-  app({ version, defaults: newestDefaults, fair })
+  app({ version, fair })
     .service("desk", () => new Desk())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/seats/:id", Seat, { needsOwner: false })

@@ -6,7 +6,6 @@ import { partOfName } from "#maceken/base/part.js";
 import { formatName, keyOfName, nameOfPath, pathOfName } from "#maceken/base/service-key.js";
 import { app, type Messages, partOf, peerKeys, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { deskApp, Org, outcomeOf, Reports, startDesk, Ticket } from "../keys/desk.ts";
 
@@ -34,7 +33,7 @@ test("names are shown as their callers wrote them, and quoted where they could m
 });
 
 test("wrong declarations are refused with their cause", () => {
-  const orgs = app({ version: 1, defaults: newestDefaults }).keyed("orgs/:org", Org);
+  const orgs = app({ version: 1 }).keyed("orgs/:org", Org);
   for (const [declare, message] of [
     // @ts-expect-error the types refuse it too
     [() => orgs.keyed("orgs", Org), /is not a path/],
@@ -84,7 +83,7 @@ class Caller extends Service {
     return ref<Cart>("shop", key).add("unnamed");
   }
 }
-const callerApp = app({ version: 1, defaults: newestDefaults }).service("caller", () => new Caller());
+const callerApp = app({ version: 1 }).service("caller", () => new Caller());
 
 for (const parts of [1, 4])
   test(`a peer reaches a key without knowing its owner, in ${parts} part(s)`, async () => {
@@ -113,7 +112,7 @@ class Cart extends Service {
 }
 
 test("a kind with wasUnnamed has the keys of keyed(make), under both addresses, and no key is a named service", async () => {
-  const base = (version: number) => app({ version, defaults: newestDefaults }).service("stats", () => new Cart(""));
+  const base = (version: number) => app({ version }).service("stats", () => new Cart(""));
   await using system = await startSystem({ shop: base(1).keyed((customer) => new Cart(customer)), other: callerApp });
   const caller = system.client("other/caller");
   await caller.callUnnamed("a@b");
@@ -131,7 +130,7 @@ test("a kind with wasUnnamed has the keys of keyed(make), under both addresses, 
 test("an app that has lost a kind with keys does not start", async () => {
   await using desk = await startDesk();
   await desk.org("acme").open("stays");
-  const without = app({ version: 2, defaults: newestDefaults })
+  const without = app({ version: 2 })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org);
   await assert.rejects(desk.system.upgrade("desk", without), {

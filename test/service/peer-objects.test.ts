@@ -8,7 +8,6 @@ import { app, type Messages, peer, peerKeys, Service } from "#maceken/index.js";
 import { callTo } from "maceken/services";
 import { startSystem } from "#maceken/testing/testing.js";
 import { deskApp } from "../keys/desk.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
 type Desk = ReturnType<typeof deskApp>;
 
@@ -46,7 +45,7 @@ class Agent extends Service {
   }
 }
 
-const office = app({ version: 1, defaults: newestDefaults }).keyed("agents/:org", Agent);
+const office = app({ version: 1 }).keyed("agents/:org", Agent);
 
 for (const isKilled of [false, true])
   test(`the objects that lead to a peer work after an await${isKilled ? " and a crash" : ""}`, async () => {

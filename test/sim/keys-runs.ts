@@ -29,7 +29,6 @@ import {
 } from "#maceken/sim/sim.js";
 import { between, oneOf, SeededChoices } from "#maceken/sim/time/choices.js";
 import { World } from "#maceken/sim/world.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** Both take three turns to erase or rebuild. */
 const sizes = { erased: 410, kept: 405 };
@@ -130,7 +129,7 @@ function deskOf(version: number, lists: keyof typeof listsByWay) {
   Ticket.lists = listsByWay[lists];
   // Rows that read a volatile field would change with each sleep, and not only with a restart.
   const sleep = lists !== "restart";
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket, { sleep });
@@ -180,7 +179,7 @@ function worldOf(scenario: KeysScenario, parts: number, org: string): WorldDefin
   return world({
     nodes: {
       desk: { app: deskOf(1, scenario === "rebuild after a restart" ? "restart" : "plain"), parts },
-      crm: app({ version: 1, defaults: newestDefaults }).service("customer", () => new Customer(org, scenario)),
+      crm: app({ version: 1 }).service("customer", () => new Customer(org, scenario)),
     },
     properties: [
       always("readers see whole lists", (view) => seen(view).every((each) => each === expected) || seen(view).join()),

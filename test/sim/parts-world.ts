@@ -67,7 +67,7 @@ export const cartsOf = (version: number, defaults: TestDefaults) =>
   app({ version, defaults })
     .keyed(() => new Talker(version))
     .service("list", () => new Talker(version));
-const shop = app({ version: 1, defaults: newestDefaults }).service("desk", () => new Talker(1));
+const shop = app({ version: 1 }).service("desk", () => new Talker(1));
 
 function nothingIsWrong(view: WorldView): true | string {
   for (const address of addresses) {

@@ -158,7 +158,7 @@ test("a node that is restored from a backup has forgotten what came after it, an
 
 test("two nodes that meet for the first time, and dial each other at the same time, refuse nothing", async () => {
   const talker = (other: string) =>
-    app({ version: 1, defaults: newestDefaults }).service("talker", () => {
+    app({ version: 1 }).service("talker", () => {
       ref<Counter>(`${other}/talker`).add();
       return new Counter();
     });

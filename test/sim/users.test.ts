@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Service } from "maceken";
 import { call, simulate, world } from "maceken/sim";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Door extends Service {
   static readonly messages: Messages<Door> = { enter: true };
@@ -15,7 +14,7 @@ class Door extends Service {
 
 test("a handler may depend on the user of a call", async () => {
   const enter = call<Door>("house/door").enter();
-  const house = app({ version: 1, defaults: newestDefaults }).service("door", () => new Door());
+  const house = app({ version: 1 }).service("door", () => new Door());
   const clients = { ann: [{ ...enter, user: { id: "ann" } }, enter] };
   const { violation } = await simulate(world({ nodes: { house }, clients }), { seeds: 3 });
   assert.equal(violation, undefined, violation?.what);

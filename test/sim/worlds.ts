@@ -4,7 +4,6 @@
  */
 import { app, persistent, ref, Service, volatile, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { always, call, eventuallyAlways, leadsTo, world, type WorldDefinition } from "#maceken/sim/sim.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { script, Scripted } from "../lib/services.ts";
 
 export class Bank extends Service {
@@ -101,13 +100,12 @@ const onRead = script(({ kept }, { ok, value }, customer, amount) => {
   kept.sold += amount;
 });
 
-const bankApp = app({ version: 1, defaults: newestDefaults }).service("bank", () => new Bank());
+const bankApp = app({ version: 1 }).service("bank", () => new Bank());
 const shopApp = (name: string) =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .service("shop", () => new Shop(ref<Bank>("bank/bank"), name))
     .outside(effects);
-const hastyApp = (name: string) =>
-  app({ version: 1, defaults: newestDefaults }).service("shop", () => new Scripted({ name, sold: 0 }));
+const hastyApp = (name: string) => app({ version: 1 }).service("shop", () => new Scripted({ name, sold: 0 }));
 
 export const accounts = { ann: 100, bob: 70 } as const;
 const total = 170;
@@ -208,11 +206,8 @@ export function tellers(payments = 30): WorldDefinition {
   const note = "x".repeat(1_000);
   return world({
     nodes: {
-      bank: app({ version: 1, defaults: newestDefaults }).service("ledger", () => new Ledger()),
-      north: app({ version: 1, defaults: newestDefaults }).service(
-        "teller",
-        () => new Scripted({ paid: [], confirmed: 0 }),
-      ),
+      bank: app({ version: 1 }).service("ledger", () => new Ledger()),
+      north: app({ version: 1 }).service("teller", () => new Scripted({ paid: [], confirmed: 0 })),
     },
     clients: {
       ...Object.fromEntries(

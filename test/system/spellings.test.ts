@@ -8,14 +8,13 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 test("an app that finds the command's maceken under another path gets the command's copy", () => {
   const project = scratchDirectory("spellings");
   mkdirSync(join(project, "node_modules"));
   symlinkSync(repository, join(project, "node_modules/maceken"), "junction");
-  const app = `app({ version: 1, defaults: "${newestDefaults}" }).service("a", () => new (class A extends Service { static messages = {} })())`;
+  const app = `app({ version: 1 }).service("a", () => new (class A extends Service { static messages = {} })())`;
   writeFiles(project, {
     "imports.mjs": `import { app, Service } from "maceken";\nexport default ${app};`,
     "requires.cjs": `const { app, Service } = require("maceken");\nmodule.exports = ${app};`,

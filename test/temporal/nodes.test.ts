@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { needsTemporal } from "./samples.ts";
@@ -47,7 +46,7 @@ class Diary extends Service {
   add(text) { this.times.push(Temporal.Instant.from(text)); }
   all() { return { hold: this.hold, times: this.times, areInstants: this.times.every((time) => time instanceof Temporal.Instant) }; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("diary", () => new Diary());`,
+export default app({ version: 1 }).service("diary", () => new Diary());`,
   );
   return folder.start(["run", "diary.ts", "--name", "diary", "--data", data, "--http", "127.0.0.1:0"]);
 }

@@ -18,7 +18,6 @@ import { startSystem } from "#maceken/testing/testing.js";
 import { valueInCode } from "#maceken/testing/value-in-code.js";
 import { fallbackFor, outcomePayload } from "#maceken/turn/state/payload.js";
 import type { Temporal as Types } from "temporal-polyfill";
-import { newestDefaults } from "../lib/defaults.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
@@ -99,7 +98,7 @@ class Diary extends Service<typeof effects> {
 
 test("they pass peers, effects, awaits, timers and sleeping keys, over crashes", needsTemporal, async (t) => {
   const kernels = watchKernels(t);
-  const a = app({ version: 1, defaults: newestDefaults }).keyed("diaries/:owner", Diary).outside(effects);
+  const a = app({ version: 1 }).keyed("diaries/:owner", Diary).outside(effects);
   const fakes = { a: { echo: (values: object[]) => values } };
   await using system = await startSystem({ a, b: appOf({ echo: Echo }) }, { effects: fakes });
   const diary = system.client("a/diaries")("ann");

@@ -7,7 +7,6 @@ import { describe, test } from "node:test";
 import { app, ref, Service, type Messages } from "maceken";
 import { call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const rounds = 256_000;
 let roundsInModule = 0;
@@ -60,7 +59,7 @@ class ModuleCounter extends Service {
   }
 }
 
-const loopers = app({ version: 1, defaults: newestDefaults }).service("looper", () => new Looper());
+const loopers = app({ version: 1 }).service("looper", () => new Looper());
 const nodes = { a: loopers, b: loopers };
 
 describe("startSystem", () => {
@@ -73,7 +72,7 @@ describe("startSystem", () => {
 
   test("lets long work end that counts in a variable of its module", async () => {
     await using system = await startSystem({
-      a: app({ version: 1, defaults: newestDefaults }).service("counter", () => new ModuleCounter()),
+      a: app({ version: 1 }).service("counter", () => new ModuleCounter()),
     });
     await system.client("a/counter").count();
     assert.equal(roundsInModule, rounds);

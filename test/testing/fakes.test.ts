@@ -8,7 +8,6 @@ import { describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service, type EffectContext, type MaceKenError, type Messages } from "maceken";
 import { startSystem, type SystemOptions } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const effects = {
   render: effect(async (_, _page: number): Promise<Uint8Array | string> => "real", { timeoutMs: "1 min", tries: 2 }),
@@ -36,7 +35,7 @@ class Job extends Service<typeof effects> {
 }
 
 const nodes = {
-  a: app({ version: 1, defaults: newestDefaults })
+  a: app({ version: 1 })
     .service("job", () => new Job())
     .outside(effects),
 };

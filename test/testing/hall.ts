@@ -1,6 +1,5 @@
 /** A hall whose upgrade adds an income to the seats of hall.v1.ts. */
 import { app, Service, type Messages } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Hall extends Service {
   static readonly messages: Messages<Hall> = { sell: true, income: true };
@@ -17,6 +16,5 @@ class Hall extends Service {
     return this.money;
   }
 }
-export const hallWith = (retired: readonly string[]) =>
-  app({ version: 2, defaults: newestDefaults, retired }).service("hall", () => new Hall());
-export const halls = app({ version: 2, defaults: newestDefaults }).keyed(() => new Hall());
+export const hallWith = (retired: readonly string[]) => app({ version: 2, retired }).service("hall", () => new Hall());
+export const halls = app({ version: 2 }).keyed(() => new Hall());

@@ -1,6 +1,5 @@
 /** The first version of hall.ts, for tests of upgrades. */
 import { app, Service, type Messages } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 
 export class Hall extends Service {
   static readonly messages: Messages<Hall> = { sell: true, hold: true };
@@ -16,5 +15,5 @@ export class Hall extends Service {
     this.sell();
   }
 }
-export default app({ version: 1, defaults: newestDefaults }).service("hall", () => new Hall());
-export const halls = app({ version: 1, defaults: newestDefaults }).keyed(() => new Hall());
+export default app({ version: 1 }).service("hall", () => new Hall());
+export const halls = app({ version: 1 }).keyed(() => new Hall());

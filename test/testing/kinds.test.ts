@@ -6,7 +6,6 @@ import { always, call, simulate, world } from "#maceken/sim/sim.js";
 import { repeatingTest } from "#maceken/testing/repeating-test.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { deskApp, type Org, startDesk, type Ticket } from "../keys/desk.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
 class Caller extends Service {
   static readonly messages: Messages<Caller> = { close: true };
@@ -17,7 +16,7 @@ class Caller extends Service {
 
 for (const parts of [1, 4])
   test(`read, inspect and sent take a key, whoever has sent to it, in ${parts} part(s)`, async () => {
-    const other = app({ version: 1, defaults: newestDefaults }).service("caller", () => new Caller());
+    const other = app({ version: 1 }).service("caller", () => new Caller());
     await using system = await startSystem({ desk: deskApp(), other }, { parts: { desk: parts } });
     await system.client("desk/orgs")("a@b").signUp();
     await system.client("desk/orgs")("a@b").open("printer");

@@ -7,7 +7,6 @@ import { describe, test } from "node:test";
 import { app, ref, Service, type Messages } from "maceken";
 import { call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { appOf } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
@@ -95,7 +94,7 @@ describe("startSystem", () => {
   for (const method of ["fanOut", "sleepInRounds"] as const)
     test(`does not suspect a livelock in a slow ${method}`, async ({ mock }) => {
       const write = mock.method(process.stderr, "write", () => true);
-      const a = app({ version: 1, defaults: newestDefaults }).keyed("workers/:id", Worker);
+      const a = app({ version: 1 }).keyed("workers/:id", Worker);
       await using system = await startSystem({ a });
       const working = system.client("a/workers")("parent")[method](300);
       await system.advance("1 d");

@@ -9,7 +9,6 @@ import { describe, test } from "node:test";
 import { app, partOf, ref, Service, type Messages } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Store } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
@@ -74,13 +73,13 @@ class Shop extends Service {
 }
 
 const cartsOf = (version: number, options: { sleep?: boolean } = {}) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .keyed(() => new Cart(), options)
     .service("list", () => new Store())
     .outside(effects);
 const carts = cartsOf(1);
 const awakeCartsOf = (version: number) => cartsOf(version, { sleep: false });
-const shop = app({ version: 1, defaults: newestDefaults }).service("shop", () => new Shop());
+const shop = app({ version: 1 }).service("shop", () => new Shop());
 
 /** With two parts as with four, `near` is in the first and `far` in the second. */
 const names = Array.from({ length: 50 }, (_, at) => `k${at}`);

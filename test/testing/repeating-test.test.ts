@@ -10,7 +10,6 @@ import { simulate, type WorldDefinition } from "maceken/sim";
 import { repeatingTest } from "#maceken/testing/repeating-test.js";
 import { valueInCode } from "#maceken/testing/value-in-code.js";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const folder = scratchDirectory("repeating");
@@ -31,7 +30,7 @@ class Account extends Service {
   receive(amount: number) { this.balance += amount; }
   private sent(outcome: Outcome<void>, amount: number) { if (outcome.ok) this.balance -= amount; } // too late
 }
-const at = (other: string) => app({ version: 1, defaults: "${newestDefaults}" }).service("account", () => new Account(ref(other) as Ref<Account>));
+const at = (other: string) => app({ version: 1 }).service("account", () => new Account(ref(other) as Ref<Account>));
 const anna = call<Account>("anna/account");
 const nodes = { anna: at("ben/account"), ben: at("anna/account") };
 export const hasty = world({

@@ -9,7 +9,6 @@ import { app, startNode } from "maceken";
 import { check } from "maceken/check";
 import { always, call, eventually, everyStep, leadsTo, simulate, sometimes, world, type WorldView } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, Scripted } from "../lib/services.ts";
 
@@ -71,8 +70,7 @@ const frozenSeats = Object.freeze([Object.freeze({ row: 1 })]);
 describe("one object for two nodes", () => {
   const folder = scratchDirectory("same-world");
   let directories = 0;
-  const hallWith = (seats: () => unknown) =>
-    app({ version: 1, defaults: newestDefaults }).service("hall", () => new Scripted(seats()));
+  const hallWith = (seats: () => unknown) => app({ version: 1 }).service("hall", () => new Scripted(seats()));
   type Halls = ReturnType<typeof hallWith>;
   const start = (name: string, halls: Halls) =>
     startNode({ name, app: halls, data: join(folder, String(directories++)), onNote() {} });

@@ -11,7 +11,6 @@ import {
   type Ref,
 } from "maceken";
 import { z } from "zod";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Counter, Recorder } from "../lib/services.ts";
 
 export interface User {
@@ -80,9 +79,9 @@ export class Orders extends Service<typeof effects, User> {
 }
 
 /** Counts what is reserved. */
-export const stock = app({ version: 1, defaults: newestDefaults }).service("stock", () => new Counter());
+export const stock = app({ version: 1 }).service("stock", () => new Counter());
 export const ordersOf = (version: number) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .outside(effects)
     .service("orders", () => new Orders())
     .http({
@@ -96,5 +95,5 @@ export const ordersOf = (version: number) =>
       status: (rejection) => ((rejection.details as { code?: string } | undefined)?.code === "FORBIDDEN" ? 403 : 409),
     });
 export const orders = ordersOf(1);
-export const carts = app({ version: 3, defaults: newestDefaults }).keyed(() => new Recorder<string>());
+export const carts = app({ version: 3 }).keyed(() => new Recorder<string>());
 export const ann: User = { id: "ann", role: "customer" };

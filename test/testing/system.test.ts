@@ -9,7 +9,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
 import { halls, hallWith } from "./hall.ts";
@@ -22,7 +21,7 @@ const breaks = script(() => {
   throw new TypeError("the spring is broken");
 });
 const clocksThat = (failure: "answer" | "hold") =>
-  app({ version: 1, defaults: newestDefaults, failure })
+  app({ version: 1, failure })
     .service("clock", () => new Clock())
     .service("watch", () => new Scripted());
 const clocks = clocksThat("answer");

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Messages, type Outcome } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 const outside = { echo: ([what]: [what: string]) => what };
@@ -51,7 +50,7 @@ test("an arrow that only calls a method of the service is stored, over a restart
   const world = new TestWorld();
   const node = world.node(
     "a",
-    app({ version: 1, defaults: newestDefaults })
+    app({ version: 1 })
       .service("clerk", () => new Clerk())
       .outside(outside),
   );
@@ -151,7 +150,7 @@ for (const [handler, seen] of Object.entries(expected))
     const world = new TestWorld();
     const node = world.node(
       "a",
-      app({ version: 1, defaults: newestDefaults })
+      app({ version: 1 })
         .service("forms", () => new Forms())
         .outside(outside),
     );
@@ -165,7 +164,7 @@ for (const [handler, seen] of Object.entries(expected))
 test("an arrow that does more, or reads state that may have changed by then, is refused", () => {
   const node = new TestWorld().node(
     "a",
-    app({ version: 1, defaults: newestDefaults })
+    app({ version: 1 })
       .service("clerk", () => new Clerk())
       .outside(outside),
   );

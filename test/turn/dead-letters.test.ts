@@ -8,7 +8,6 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref } from "#maceken/index.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { controlHandler } from "#maceken/node/operators/control-commands.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { Counter, script, Scripted } from "../lib/services.ts";
 
@@ -33,7 +32,7 @@ const print = script(({ turn, onOutcome }) =>
 const tell = script(() => void peer().add());
 
 const patientApp = () =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .service("patient", () => new Scripted([]))
     .service("counter", () => new Counter())
     .outside({ label: () => null });

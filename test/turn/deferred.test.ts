@@ -5,13 +5,12 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Gate, Relay } from "../lib/services.ts";
 
 // Names of services may hold dots.
 const service = "gate.of.the.garden";
-const gateApp = (version: number) => app({ version, defaults: newestDefaults }).service(service, () => new Gate());
+const gateApp = (version: number) => app({ version }).service(service, () => new Gate());
 
 function newGate(): {
   a: TestNode;

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, Rejection, Service, type Deferred, type Messages, type Outcome, type Reply } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 
 class Office extends Service {
@@ -83,7 +82,7 @@ class Office extends Service {
   }
 }
 
-const office = app({ version: 1, defaults: newestDefaults }).service("office", () => new Office());
+const office = app({ version: 1 }).service("office", () => new Office());
 
 function start(): { readonly test: TestWorld; readonly a: TestNode } {
   const test = new TestWorld();

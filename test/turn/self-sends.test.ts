@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app, Rejection } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { script, Scripted } from "../lib/services.ts";
 
@@ -20,7 +19,7 @@ const useReply = script((self) => {
 const refuse = script(() => {
   throw new Rejection("not now");
 });
-const loneApp = app({ version: 1, defaults: newestDefaults }).service("lone", () => new Scripted(0));
+const loneApp = app({ version: 1 }).service("lone", () => new Scripted(0));
 
 it("a message to oneself costs one turn, and one to a stored reply two", () => {
   const a = new TestWorld().node("a", loneApp);

@@ -18,7 +18,6 @@ import {
   type Ref,
   type Reply,
 } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Clock, Counter, Relay, script, Scripted } from "../lib/services.ts";
 
@@ -186,7 +185,7 @@ class Worker extends Service {
   }
 }
 
-const workerApp = app({ version: 1, defaults: newestDefaults }).service("worker", () => new Worker());
+const workerApp = app({ version: 1 }).service("worker", () => new Worker());
 
 function two() {
   const test = new TestWorld();
@@ -523,7 +522,7 @@ describe("what is easily written", () => {
   it("an aspect of several values runs when one of them has changed", () => {
     const a = new TestWorld().node(
       "a",
-      app({ version: 1, defaults: newestDefaults }).service("pair", () => new Pair({})),
+      app({ version: 1 }).service("pair", () => new Pair({})),
     );
     a.call("pair.set", [0, "a"]);
     assert.deepEqual(a.value("pair.log"), []);
@@ -534,7 +533,7 @@ describe("what is easily written", () => {
 
   it("two nodes of one process that are given one object are told what to do", () => {
     const [test, shared] = [new TestWorld(), { n: 1 }];
-    const pair = app({ version: 1, defaults: newestDefaults }).service("pair", () => new Pair(shared));
+    const pair = app({ version: 1 }).service("pair", () => new Pair(shared));
     test.node("a", pair);
     assert.throws(
       () => test.node("b", pair),
@@ -544,7 +543,7 @@ describe("what is easily written", () => {
 });
 
 describe("timers", () => {
-  const clockApp = app({ version: 1, defaults: newestDefaults })
+  const clockApp = app({ version: 1 })
     .service("clock", () => new Clock())
     .service("ticker", () => new Scripted({ ticks: [] }));
   const firedAt = (a: TestNode) => a.service<Clock>("clock").fired.map(({ name, at }) => [name, at] as const);
@@ -657,7 +656,7 @@ describe("birth and restarts", () => {
 
   it("refuses a lower version, a missing service, a new one without a version, and leaves the data", () => {
     const test = new TestWorld();
-    const v2 = app({ version: 2, defaults: newestDefaults }).service("s", () => new First());
+    const v2 = app({ version: 2 }).service("s", () => new First());
     const a = test.node("a", v2);
     test.pass(10);
     const refused = (other: unknown, code: string) => {
@@ -677,13 +676,13 @@ describe("birth and restarts", () => {
     const test = new TestWorld();
     const a = test.node(
       "a",
-      app({ version: 1, defaults: newestDefaults })
+      app({ version: 1 })
         .service("s", () => new First())
         .service("old", () => new First()),
     );
     test.pass(10);
     a.restart({
-      app: app({ version: 2, defaults: newestDefaults, removed: ["old"] })
+      app: app({ version: 2, removed: ["old"] })
         .service("s", () => new First())
         .service("t", () => new First()),
     });
@@ -694,7 +693,7 @@ describe("birth and restarts", () => {
   });
 
   it("an object that is no service is refused", () => {
-    const plain = app({ version: 1, defaults: newestDefaults }).service("s", () => ({}) as never);
+    const plain = app({ version: 1 }).service("s", () => ({}) as never);
     assert.throws(() => new TestWorld().node("a", plain), { code: "MK_SERVICE_INVALID" });
   });
 });

@@ -12,7 +12,6 @@ import { type DeadInput, type LetterCase, readLetter } from "#maceken/turn/state
 import { DeadLetter, EffectState, NodeState } from "#maceken/turn/state/node-state.js";
 import { keyOfInput, nameOfLetter } from "#maceken/turn/work/key-of-work.js";
 import { canRetry, summarizeLetter } from "#maceken/turn/work/letter-view.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 const outcome = { ok: true, value: 1 } as const;
@@ -80,7 +79,7 @@ class KeyedWorker extends Worker {
 
 test("requests, messages, timers and outcomes have the key that they are for, and those of a named service have none", (t) => {
   const world = new TestWorld();
-  const workers = app({ version: 1, defaults: newestDefaults })
+  const workers = app({ version: 1 })
     .service("named", () => new Worker())
     .keyed("workers/:name", KeyedWorker)
     .outside({ label: () => null });
@@ -145,7 +144,7 @@ for (const isOld of [false, true])
       const world = new TestWorld();
       const node = world.node(
         "a",
-        app({ version: 1, defaults: newestDefaults }).service("ticker", () => new Ticker()),
+        app({ version: 1 }).service("ticker", () => new Ticker()),
         [],
         { retryDelaysMs: [1] },
       );

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { app, list, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 class Club extends Service {
@@ -46,7 +45,7 @@ class Club extends Service {
   }
 }
 
-const clubs = app({ version: 1, defaults: newestDefaults, parts: false }).keyed("clubs/:id", Club);
+const clubs = app({ version: 1, parts: false }).keyed("clubs/:id", Club);
 
 function notesOf(message: string, job: string): string[] {
   const node = new TestWorld().node("n", clubs);

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, type Deferred, Service, type Messages } from "#maceken/index.js";
 import { callerOf } from "#maceken/node/http/user.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 interface User {
@@ -74,7 +73,7 @@ class Desk extends Service<{}, User> {
   }
 }
 
-const desk = app({ version: 1, defaults: newestDefaults }).service("desk", () => new Desk());
+const desk = app({ version: 1 }).service("desk", () => new Desk());
 const ann = callerOf({ id: "ann", role: "clerk" } satisfies User);
 
 test("a handler knows its user behind each await, also after a crash, and a message that had to wait does too", () => {
@@ -142,7 +141,7 @@ test("a message that is declared readOnly changes nothing and waits for nothing;
 test("a service for a key that a read-only message asks first leaves no trace, and may not write either", () => {
   const node = new TestWorld().node(
     "a",
-    app({ version: 1, defaults: newestDefaults }).keyed(() => new Desk()),
+    app({ version: 1 }).keyed(() => new Desk()),
   );
   const { executed } = node.kernel;
   assert.equal(node.value("ann.read"), 0);

@@ -17,7 +17,6 @@ import {
   typeCheck,
   writeFiles,
 } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
 const project = temporaryDirectory("types");
 const uses = readFileSync(join(repository, "test/types/uses.ts"), "utf8");
@@ -53,7 +52,7 @@ before(() => {
       import { startSystem } from "maceken/testing";
       const effects = { pay: effect(async () => "receipt") };
       class Till extends Service<typeof effects> {}
-      const shop = app({ version: 1, defaults: "${newestDefaults}" }).service("till", () => new Till()).outside(effects);
+      const shop = app({ version: 1 }).service("till", () => new Till()).outside(effects);
       await startSystem({ shop }, { effects: { shop: { pay: () => 1 } } });`,
     "signal.ts":
       'import type { EffectContext } from "maceken";\nexport const read = async ({ signal }: EffectContext) => fetch("http://localhost", { signal });\n',

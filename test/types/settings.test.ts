@@ -16,7 +16,6 @@ import type {
 import type { CheckOptions } from "#maceken/check/check.js";
 import type { SimulateOptions } from "#maceken/sim/sim.js";
 import { startSystem, type SystemOptions } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../lib/defaults.ts";
 
 /** The optional properties that do not take `undefined`. */
 type Exact<T> = {
@@ -62,7 +61,6 @@ class Job extends Service<typeof outside> {
 test("settings from the environment set timers, and options that are undefined have their defaults", async () => {
   const jobs = app({
     version: 1,
-    defaults: newestDefaults,
     failure: undefined,
     removed: undefined,
     retired: undefined,

@@ -259,7 +259,7 @@ export class Chat extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .keyed("users/:user", User)
   // There is no sign-up that would store the user.
   .keyed("users/:user/chats/:id", Chat, { needsOwner: false, history: "30 d" })

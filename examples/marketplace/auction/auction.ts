@@ -109,6 +109,6 @@ export class AuctionHouse extends Service implements Serves<AuctionApi> {
 
 const refusal = (message: string, details: AuctionRefusal) => new Rejection(message, details);
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .service("house", () => new AuctionHouse(ref<BankApi>("bank/bank")))
   .keyed("sales/:lot", Sale, { history: "30 d" });

@@ -111,4 +111,4 @@ export class Bank extends Service implements Serves<BankApi> {
 
 const refusal = (message: string, details: BankRefusal) => new Rejection(message, details);
 
-export default app({ version: 1, defaults: "0.9" }).service("bank", () => new Bank());
+export default app({ version: 1 }).service("bank", () => new Bank());

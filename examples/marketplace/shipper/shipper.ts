@@ -51,7 +51,7 @@ export class Shipper extends Service implements Serves<ShipperApi> {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .service("shipper", () => new Shipper())
   .keyed("shipments/:lot", Shipment, { history: "30 d" })
   .outside(effects);

@@ -97,7 +97,7 @@ export class Booking extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" })
+export default app({ version: 1 })
   .keyed("shows/:show", Show)
   .keyed("shows/:show/seats/:seat", Booking)
   .outside(effects);

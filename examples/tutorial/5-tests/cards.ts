@@ -18,7 +18,4 @@ export class Cards extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service(
-  "cards",
-  () => new Cards(),
-);
+export default app({ version: 1 }).service("cards", () => new Cards());

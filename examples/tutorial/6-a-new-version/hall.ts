@@ -119,7 +119,7 @@ export class Booking extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 2, defaults: "0.9" })
+export default app({ version: 2 })
   .keyed("shows/:show", Show)
   .keyed("shows/:show/seats/:seat", Booking)
   .outside(effects);

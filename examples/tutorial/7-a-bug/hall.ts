@@ -120,7 +120,7 @@ export class Booking extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 2, defaults: "0.9", failure: "hold" })
+export default app({ version: 2, failure: "hold" })
   .keyed("shows/:show", Show)
   .keyed("shows/:show/seats/:seat", Booking, { history: "30 d" })
   .outside(effects);

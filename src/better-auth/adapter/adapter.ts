@@ -42,7 +42,7 @@ export interface MaceKenAdapter {
  * Makes a key of `Logins` the database of Better Auth. A write is durable when its promise resolves. A duplicate of a unique field
  * is refused with a Rejection whose code is MK_NOT_UNIQUE.
  * @example
- * const product = app({ version: 1, defaults: "0.9" })
+ * const product = app({ version: 1 })
  *   .keyed("logins/:realm", Logins)
  *   .keyed("logins/:realm/loginRows/:id", LoginRow);
  * const system = await startSystem({ product });

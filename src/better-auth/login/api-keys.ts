@@ -12,7 +12,7 @@ const credentialRoutes: readonly RegExp[] = [
 /** The IDs of the plugins whose routes do that. */
 const credentialPlugins =
   /^(api-key|admin|two-factor|sso|scim|email-otp|magic-link|phone-number|passkey|siwe|one-tap|one-time-token|multi-session|device-authorization|oauth-provider|jwt)$/;
-/** From `defaults: "0.9"` on, a key reaches only these, /get-session and the option `apiKeyRoutes`. */
+/** A key reaches only these, /get-session and the option `apiKeyRoutes`. */
 const openRoutes = /^\/organization\/(list|list-members|get-organization|get-active-member-role|has-permission)$/;
 
 /** The plugin `apiKey` admits its caller with a session that is not stored. */
@@ -25,7 +25,7 @@ export async function checkKeyRoute(login: LoginContext, call: GenericEndpointCo
   if (touchesCredential(login, call)) throw refusal("An API key cannot make, change or read credentials. Log in.");
   // Without a request, the program itself has chosen the route.
   const isListed = !call.request || openRoutes.test(call.path) || login.options.apiKeyRoutes?.includes(call.path);
-  if (!isListed && (await login.isStrict())) throw refusal("This route is not open to API keys. Log in.");
+  if (!isListed) throw refusal("This route is not open to API keys. Log in.");
 }
 
 function touchesCredential(login: LoginContext, { body, context, path, query }: GenericEndpointContext): boolean {

@@ -3,7 +3,6 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHmac } from "node:crypto";
 import type { Auth, AuthContext, User, Where } from "better-auth";
 import { type MaceKenAdapter, macekenAdapter } from "../adapter/adapter.ts";
-import { strictnessModel } from "../steps/steps.ts";
 import type { LoginMail, TenantLoginOptions } from "./options.ts";
 import { WriteGate } from "./write-gate.ts";
 
@@ -34,11 +33,6 @@ export class LoginContext {
     const request = this.request.getStore();
     if (request === undefined) await this.options.sendMail(mail);
     else request.mails.push(mail);
-  }
-
-  /** Whether the app has `strictLogin` among its defaults. Only the node knows its app. */
-  async isStrict(): Promise<boolean> {
-    return (await this.options.store({}).read({ action: "count", model: strictnessModel, where: [] })).count > 0;
   }
 
   sign(text: string): string {

@@ -48,7 +48,7 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
 
   // Otherwise whoever has one session could keep the tokens of the others.
   const hideTokens = createAuthMiddleware(async ({ context: { returned, session } }) => {
-    if (!Array.isArray(returned) || !(await login.isStrict())) return;
+    if (!Array.isArray(returned)) return;
     return returned.map((each) => (each.id === session?.session.id ? each : { ...each, token: each.id }));
   });
 
@@ -106,12 +106,11 @@ async function prepareRoute(login: LoginContext, call: GenericEndpointContext): 
   // A resent invitation would keep its first sender, and die with their role.
   if (path === "/organization/invite-member" && body?.resend) return { resend: await isOwnInvitation(login, call) };
   // Without tokens, the list needs no recent login.
-  if (path === "/list-sessions" && (await login.isStrict()))
-    context.sessionConfig = { ...context.sessionConfig, freshAge: 0 };
+  if (path === "/list-sessions") context.sessionConfig = { ...context.sessionConfig, freshAge: 0 };
   if (path === "/revoke-session" && typeof body?.token === "string")
     return { token: (await login.find<Session>("session", { id: body.token }))?.token ?? body.token };
   // A `token` comes from a mail, for which the caller has given the password.
-  if (path === "/delete-user" && !body?.password && !body?.token && (await login.isStrict())) {
+  if (path === "/delete-user" && !body?.password && !body?.token) {
     const user = await login.userWith(headers);
     const accounts = user ? await context.internalAdapter.findAccounts(user.id) : [];
     if (accounts.some(({ password }) => password)) throw login.refusal("Enter your password.", "PASSWORD_REQUIRED");

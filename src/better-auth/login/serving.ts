@@ -35,10 +35,7 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
       counter = login.request.getStore()?.counter;
       return response;
     });
-    const response = await withTimeout(
-      login,
-      answer.catch((error) => failureAnswer(request, error)),
-    );
+    const response = await withTimeout(answer.catch((error) => failureAnswer(request, error)));
     if (counter && response.ok && loginRoutes.test(pathname)) counter.successes++;
     await padding;
     if (response.status === 401 || pathname.endsWith("/get-session")) keepSessionCookie(response.headers);
@@ -68,10 +65,10 @@ function failureAnswer({ url }: Request, error: unknown): Response {
 }
 
 /** The work goes on after the timeout. */
-function withTimeout(login: LoginContext, answer: Promise<Response>): Promise<Response> {
+function withTimeout(answer: Promise<Response>): Promise<Response> {
   return new Promise((resolve, reject) => {
     const giveUp = (): void => resolve(loginError(503, "UNAVAILABLE", "This takes too long, but may still succeed."));
-    const timer = setTimeout(() => login.isStrict().then((isStrict) => isStrict && giveUp(), giveUp), timeoutMs);
+    const timer = setTimeout(giveUp, timeoutMs);
     answer.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }

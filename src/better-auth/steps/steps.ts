@@ -125,8 +125,6 @@ export type StepRunner = (schema: LoginSchema, step: LoginStep) => Promise<Login
 /** A record as somebody has seen it. */
 export type RecordVersion = readonly [model: string, id: string | number, digest: string];
 
-/** This is no table. Its count is 1 if the app has `strictLogin`, and 0 otherwise, also in a node of an earlier release. */
-export const strictnessModel = "maceken.strictLogin";
 export const trialCode = "LOGIN_TRIAL";
 export const conflictCode = "LOGIN_CONFLICT";
 

@@ -7,7 +7,7 @@ const maxGuesses = 10;
  * Allows ten wrong passwords in 15 minutes for a mail address, whether or not it has an account. Declare it as a kind,
  * and give its client to `tenantLogin`.
  * @example
- * const product = app({ version: 1, defaults: "0.9" })
+ * const product = app({ version: 1 })
  *   .keyed("guesses/:account", LoginGuesses);
  */
 export class LoginGuesses extends Service {

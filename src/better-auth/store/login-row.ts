@@ -27,7 +27,7 @@ function isFromOwnNode(row: LoginRow): boolean {
 /**
  * One record of Better Auth. Declare it as a kind below that of `Logins`, which is its only caller.
  * @example
- * const product = app({ version: 1, defaults: "0.9" })
+ * const product = app({ version: 1 })
  *   .keyed("logins/:realm", Logins)
  *   .keyed("logins/:realm/loginRows/:id", LoginRow);
  */

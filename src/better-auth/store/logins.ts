@@ -1,6 +1,6 @@
 /** The owner of all records of a realm: the adapter's messages, cascades that take several turns, and expiry. */
 import { type Messages, Rejection, Service } from "maceken";
-import { strictnessModel, trialCode } from "../steps/steps.ts";
+import { trialCode } from "../steps/steps.ts";
 import type { LoginBatch, LoginChange, LoginResult, LoginSchema, LoginStep, RecordVersion } from "../steps/steps.ts";
 import { type ChangeStamps, renewStamp, stampOfRecords } from "./change-stamps.ts";
 import { findRecords, isCurrentVersion } from "./reading.ts";
@@ -17,7 +17,7 @@ import { unusedExpirySteps } from "./unused.ts";
  *     if (model === "user" && before === undefined) this.signUps++;
  *   }
  * }
- * export default app({ version: 1, defaults: "0.9" })
+ * export default app({ version: 1 })
  *   .keyed("logins/:realm", Accounts)
  *   .keyed("logins/:realm/loginRows/:id", LoginRow);
  */
@@ -50,7 +50,8 @@ export class Logins extends Service {
 
   /** For the adapter: finds or counts one page of records. */
   read(step: LoginStep): LoginResult {
-    if (step.model === strictnessModel) return { records: [], count: Number(Reflect.get(this.turn, "isLoginStrict")) };
+    // During a deployment, a login of 0.9.0 still asks for this count. With 0, it would open all routes to API keys.
+    if (step.model === "maceken.strictLogin") return { records: [], count: 1 };
     return findRecords(this.realm, step);
   }
 

@@ -51,7 +51,7 @@ export interface TenantMember<Role extends string = string> {
  *     return ref(Org, org);
  *   }
  * }
- * export default app({ version: 1, defaults: "0.9" })
+ * export default app({ version: 1 })
  *   .keyed("orgs/:org", Org)
  *   .keyed("logins/:realm", Accounts)
  *   .keyed("logins/:realm/loginRows/:id", LoginRow);

@@ -6,7 +6,6 @@ import { MessageChannel, receiveMessageOnPort, type Worker } from "node:worker_t
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { readCopy } from "../../database/read-copy.ts";
 import { type RemoteFiles, remoteFiles } from "../../log/disk/pinning-disk-node.ts";
-import { hasPreloads } from "../../system/preloads.ts";
 import { endThread, startThread } from "../../system/threads.ts";
 import { ByteProgress } from "./byte-progress.ts";
 import type { CopyNeeds } from "./log-option.ts";
@@ -76,22 +75,13 @@ class DatabaseFiles implements RemoteFiles {
     for (const { name, file, size } of rows)
       files.set(name as string, { id: file as string, sizeBytes: Number(size), position: 0, bytes: new Uint8Array(0) });
     const exported = await session.query("SELECT pg_export_snapshot() AS snapshot", [], queryTimeoutMs);
-    const start = async (runsPreloads: boolean): Promise<DatabaseFiles> => {
-      const snapshot = exported.rows[0]!["snapshot"] as string;
-      const opened = new DatabaseFiles(files, { url, node, snapshot }, runsPreloads);
-      await opened.#started;
-      opened.#thread.unref();
-      return opened;
-    };
-    // A command does not know the app's `defaults`, so its thread gets the preloaded modules only if it fails without them.
-    return hasPreloads() ? start(false).catch(() => start(true)) : start(false);
+    const opened = new DatabaseFiles(files, { url, node, snapshot: exported.rows[0]!["snapshot"] as string });
+    await opened.#started;
+    opened.#thread.unref();
+    return opened;
   }
 
-  private constructor(
-    files: ReadonlyMap<string, RemoteFile>,
-    data: Omit<RemoteThreadData, "answers" | "signal">,
-    runsPreloads: boolean,
-  ) {
+  private constructor(files: ReadonlyMap<string, RemoteFile>, data: Omit<RemoteThreadData, "answers" | "signal">) {
     this.#files = files;
     const answers = this.#channel.port2;
     let onFailed: (why: string) => void;
@@ -101,7 +91,6 @@ class DatabaseFiles implements RemoteFiles {
         workerData: { ...data, answers, signal: this.#signal } satisfies RemoteThreadData,
         transferList: [answers],
         onFailed: (why) => onFailed(why),
-        onFailedWithPreloads: runsPreloads ? (why) => onFailed(why) : undefined,
       });
     } catch (error) {
       throw threadFailed(messageOf(error));

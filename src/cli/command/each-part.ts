@@ -3,7 +3,7 @@
  * the directory or log of each part. `DIR/part-3` and `carts.3` name single parts, which commands treat like nodes
  * without parts. Changes nothing.
  */
-import { blameApp, isAppBlamed, MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
@@ -49,12 +49,11 @@ export async function partsAt(location: string, log: string | undefined): Promis
 export function inPart<E>(index: number | undefined, error: E): E | MaceKenError {
   if (index === undefined || !(error instanceof MaceKenError)) return error;
   const { code, message, remedy, details } = error;
-  const named = new MaceKenError(code as ErrorCode, `part ${index}: ${message}`, {
+  return new MaceKenError(code as ErrorCode, `part ${index}: ${message}`, {
     remedy,
     details,
     cause: error.cause,
   });
-  return blameApp(named, isAppBlamed(error));
 }
 
 /** The error for an option that names a turn or a file. */

@@ -1,6 +1,6 @@
 /** All exit codes of `maceken`. Scripts and supervisors rely on them, so a number never changes its meaning. */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { isAppBlamed, MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 
 export const exitCode = {
   ok: 0,
@@ -62,16 +62,16 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_SERVICE_REMOVED: exitCode.appFailed,
   MK_METHOD_MISSING: exitCode.appFailed,
   MK_CLASS_MISSING: exitCode.appFailed,
+  MK_FRAMES_OUTDATED: exitCode.appFailed,
   MK_CLASS_AMBIGUOUS: exitCode.appFailed,
   MK_VALUE_NOT_PERSISTENT: exitCode.appFailed,
   MK_CODEC_INVALID: exitCode.appFailed,
   MK_ADDRESS_IN_USE: exitCode.addressInUse,
-  MK_ASSERTION_FAILED: exitCode.bug,
   MK_UNCAUGHT: exitCode.uncaught,
   MK_TURN_TOO_LONG: exitCode.turnTooLong,
 };
 
 export function exitCodeOf(error: unknown): number {
   if (!(error instanceof MaceKenError)) return exitCode.bug;
-  return isAppBlamed(error) ? exitCode.appFailed : (byCode[error.code as ErrorCode] ?? exitCode.failure);
+  return byCode[error.code as ErrorCode] ?? exitCode.failure;
 }

@@ -7,8 +7,6 @@ import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import { formatLosses, type LostData } from "./losses.ts";
 import type { StrandedTurns } from "./stranded-turns.ts";
-import { defaultsTable, sideOf } from "../../service/defaults.ts";
-import { LastOutline } from "../../turn/state/code-outline.ts";
 
 /** The log of a node in one piece, or of one part. */
 export interface RestoreSource {
@@ -41,8 +39,6 @@ export interface LostWithPeer {
   readonly name: string;
   /** Calls to this peer that have no outcome yet. */
   readonly calls: number;
-  /** Given if the `defaults` of the app that ran last let such calls go on. */
-  readonly keepsCalls?: true;
   /** Messages that the peer has not acknowledged, as far as the backup knows. */
   readonly messages: number;
   /** Messages to and from the peer after the restored turn, as far as the archive shows. */
@@ -51,7 +47,6 @@ export interface LostWithPeer {
 
 export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefined): LostWithPeer[] {
   const { state, channels } = kernel;
-  const keepsCalls = sideOf(defaultsTable.keepsCalls, new LastOutline(state).defaults()) === "after";
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
     const later = archived?.peers.get(peer);
     // If the channel was reset in the meantime, its sequence numbers began again at zero.
@@ -61,7 +56,6 @@ export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefi
       calls:
         [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length +
         kernel.keys.asleep.countCallsTo(peer),
-      ...(keepsCalls && { keepsCalls }),
       messages: outbox.length,
       ...(later && {
         since: { sent: later.sent - (isSame ? sent : 0), received: later.received - (isSame ? executed : 0) },
@@ -184,10 +178,9 @@ export function formatRestored(restored: Restored): string {
 }
 
 /** `keepsIncarnation` is false only for a restore that adds parts. */
-function fateOfCalls({ peers, keepsIncarnation }: Pick<Restored, "peers" | "keepsIncarnation">): string {
-  if (!peers.some(({ keepsCalls }) => keepsCalls)) return "fail with MK_PEER_LOST on both sides";
+function fateOfCalls({ keepsIncarnation }: Pick<Restored, "keepsIncarnation">): string {
   if (keepsIncarnation === false) return "mostly fail with MK_PEER_LOST, because the node gets more parts";
-  return 'go on if both nodes still have them and have `defaults` "0.9" or later, and otherwise fail with MK_PEER_LOST';
+  return "go on if both nodes still have them, and otherwise fail with MK_PEER_LOST";
 }
 
 function formatParts({ name, parts, before, copiedObjects = 0 }: Restored): string[] {

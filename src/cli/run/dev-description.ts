@@ -48,7 +48,7 @@ function exampleCalls(
   origin: string,
 ): string[] {
   const examples = new ExampleArguments(declarations);
-  const { exactPaths = app.defaults.exactPaths, basePath = "" } = app.httpOptions ?? {};
+  const { exactPaths = true, basePath = "" } = app.httpOptions ?? {};
   const base = exactPaths ? origin + basePath : origin;
   const call = (service: string, className: string, method: string): string => {
     const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");

@@ -120,7 +120,7 @@ export const command: CommandSpec = {
       max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
-      help: "memory for the awake keys of all parts; default 256MB, without `defaults` heap / 4",
+      help: "memory for the awake keys of all parts; default 256MB",
     },
     "outbox-quota": {
       type: "number",
@@ -170,7 +170,7 @@ export const command: CommandSpec = {
       max: 86_400,
       unit: "s",
       value: "TIME",
-      help: 'a stop or take-over lets effects run up to this age; default 5s, 0 before `defaults` "0.9"',
+      help: "a stop or take-over lets effects run up to this age; default 5s",
     },
     wait: {
       type: "number",

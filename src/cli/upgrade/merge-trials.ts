@@ -20,8 +20,6 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     repeatedVersion: firstValue,
     error: firstValue,
     pauseMs: (pauses) => Math.max(...pauses),
-    defaults: (all) =>
-      merged(all, { changes: joinedBy(({ name }) => name, { affects: (lists) => [...new Set(lists.flat())] }) }),
     classes: joinedBy(({ name, storedName }) => `${name} ${storedName}`),
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
     resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),

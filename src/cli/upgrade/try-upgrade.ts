@@ -49,8 +49,6 @@ import { prepareStart } from "../../driver/kernel-follower.ts";
 import { engineHeap } from "../../node/process/engine-heap.ts";
 import { memoryLimits } from "../../node/process/memory-limits.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
-import { LastOutline } from "../../turn/state/code-outline.ts";
-import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
 import { hashesOfProgram } from "../../node/process/program-hash.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import { parseConsent } from "../../executor/start/repeated-upgrade.ts";
@@ -75,8 +73,6 @@ export interface UpgradeTrial {
     readonly removed: readonly string[];
     readonly upgraded: readonly string[];
   };
-  /** What the setting `defaults` changes for this app. Absent if the setting stays, or if the start would be refused. */
-  readonly defaults?: ChangedDefaults;
   readonly classes: UpgradeFacts["changes"];
   /** The lists that would be rebuilt after the start, with the number of their keys. */
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
@@ -211,7 +207,6 @@ function tryWith(
   let suspended: readonly SuspendedFate[] = [];
   let resume: readonly ResumeEntry[] = [];
   let waiting: PendingReport | undefined;
-  let lastDefaults: string | undefined;
   let takenBack: number | undefined;
   const heldLists = new HeldLists(app);
   let reportMs = 0;
@@ -220,7 +215,6 @@ function tryWith(
     const startMs = performance.now();
     if (onProgress !== undefined) heldLists.addAwake(state);
     ({ takenBack } = state);
-    lastDefaults = new LastOutline(state).defaults();
     waiting = pendingOfNode(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, kernel.view.keys, loader.findings.sleeperPlan!);
     resume = resumeEntries(state, loader.findings.sleeperPlan!);
@@ -253,7 +247,6 @@ function tryWith(
   const beginsHistories = error === null && app.kinds.hasHistories && !hasHadHistories(kernel.view.state);
   const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
-  const defaults = error === null ? changedDefaults(kernel.view, lastDefaults) : undefined;
   const comparedLists = error === null ? listsInPass(kernel.view, whyOnlyCompared) : [];
   const ofHeap: UpgradeTrial = {
     node: manifest.name,
@@ -267,7 +260,6 @@ function tryWith(
       removed: before.filter((name) => !names.includes(name)),
       upgraded: facts.fromVersion >= app.version ? [] : before.filter((name) => names.includes(name)),
     },
-    ...(defaults && { defaults }),
     classes: facts.changes,
     rebuiltLists: error === null ? listsInPass(kernel.view, ({ rebuilding }) => rebuilding) : [],
     ...(comparedLists.length > 0 && { comparedLists }),

@@ -26,7 +26,6 @@ import { duplicateRows, listWaitRows } from "./list-report.ts";
 import { mergeTrials } from "./merge-trials.ts";
 import { refusedByKind, removedMessageWarning } from "./messages-of-peers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
-import { changedDefaultRows } from "./changed-defaults.ts";
 
 const keysBetweenProgress = 100;
 const maxShownFailures = 10;
@@ -39,7 +38,6 @@ export const command: CommandSpec = {
     "Nothing is written, and the node can keep running. The upgrade itself happens when `maceken run` starts APP on DIR.",
     "",
     "`changes` counts, by class, the objects that this turn would change, for instance in `upgraded`, and shows the first few values.",
-    "`defaults` says what changes for this app if that option of `app` is added, changed or removed.",
     "`lists` names the lists that would be rebuilt or compared in the background after the start, and why,",
     `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
     "`who waits` says for each rebuilt list whose requests would wait, for how many keys, and how to avoid that.",
@@ -94,7 +92,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const changedLists = ({ heldLists }: UpgradeTrial): HeldList[] =>
     heldLists.filter(({ list, isRemoved }) => isRemoved || tried.rebuiltLists.some(({ name }) => name === list));
   const refused = refusedByKind(tried.refused, app);
-  const ofPeers = app.defaults.warnsOfBrokenCalls ? refused.map(removedMessageWarning) : [];
+  const ofPeers = refused.map(removedMessageWarning);
   const ofKinds =
     tried.error === null ? invalidKinds(app).map((each) => ({ kind: "invalid-kind" as const, ...each })) : [];
   const warnings = [...tried.warnings, ...resumeWarnings(tried.resume), ...ofPeers, ...ofCode, ...ofKinds];
@@ -133,7 +131,6 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     ...services.removed.map((name) => `- ${name}  ${isRollback ? "lost: only the newer version has it" : "removed"}`),
     ...services.upgraded.map((name) => `  ${name}  upgraded(${fromVersion}), if it has one`),
   ]);
-  section("defaults", changedDefaultRows(trial.defaults));
   section("classes", trial.classes.flatMap(classRows));
   section("changes", changedObjectRows(trial.changedObjects ?? []));
   section("lists", [
@@ -157,7 +154,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   if (isRollback)
     section("later", [
       `when a newer version is deployed again, upgraded(${toVersion}) runs a second time`,
-      'with defaults: "0.7", a start that would repeat its steps needs --repeat-upgrade',
+      "a start that would repeat its steps needs --repeat-upgrade",
     ]);
   section("sleeping", sleepingRows(trial));
   section("waiting", waitingRows(trial.waiting));

@@ -3,7 +3,7 @@
  * copy of each part first, so that the other machines never count on a version that is certain to be refused.
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { blameApp, isAppBlamed, MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
@@ -100,7 +100,7 @@ async function rehearse(
     const { code, message, remedy, details, cause } = error;
     const text = `part ${index} of ${name} would not start, so no part was changed: ${message}`;
     const options = { remedy: remedyWhileMixed(code, remedy, ifMixed), details, cause };
-    throw blameApp(new MaceKenError(code as ErrorCode, text, options), isAppBlamed(error));
+    throw new MaceKenError(code as ErrorCode, text, options);
   } finally {
     copy.remove();
   }

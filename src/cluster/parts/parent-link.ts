@@ -105,11 +105,11 @@ export class ParentLink {
   }
 
   /** Call this when the app is loaded. Errors: MK_FILES_CHANGED. */
-  loadedApp(version: number, datesNotes: boolean): void {
+  loadedApp(version: number): void {
     const { file, version: expected = version } = this.#order;
     if (version !== expected)
       throw new MaceKenError("MK_FILES_CHANGED", `${file} has version ${version} now, but the node runs ${expected}`);
-    void sendToParent({ say: "version", version, datesNotes });
+    void sendToParent({ say: "version", version });
   }
 
   /** Tells the parent whenever this standby has caught up with the owner (`isClose`), or has fallen behind. */

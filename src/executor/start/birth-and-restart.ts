@@ -97,7 +97,7 @@ export function runRestart(
   const ofKeys = work.survey?.keyPrototypes ?? [...(state.keyed?.values() ?? [])];
   const examples = [...state.services.values(), ...ofKeys, ...(work.sleepingServices ?? [])];
   for (const type of new Set(examples.map(classOfService))) {
-    validateEntries(type, app.defaults);
+    validateEntries(type);
     checkExclusive(type, app.failure);
   }
   if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges));

@@ -7,7 +7,7 @@
  * A *held* call has failed, and waits as a dead letter for an operator.
  */
 import { isOutdated, isSuspended } from "../../async/suspended-calls.ts";
-import { blameApp, MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";
 import { isTemporalName, temporalRemedy } from "../../codec/temporal.ts";
@@ -125,19 +125,18 @@ function checkCode(data: StoredData, app: AppDefinition, isRollback: boolean, re
     const specimens = sleepers.code.frames.flatMap(({ specimen, isHeld }) => (isHeld ? [] : [specimen]));
     const candidates = [...outdated.filter((frame) => !again.lost.has(frame)), ...specimens.filter(isOutdated)];
     const refused = candidates.filter((frame) => "why" in fateOf(frame));
-    const error = refusals.add(
+    refusals.add(
       "MK_FRAMES_OUTDATED",
       `${count} suspended ${count === 1 ? "call waits" : "calls wait"} in code that has changed: ${shortList([...countEqual(list), ...sleeping])}`,
       { details: [...list, ...sleeping], ...remedyWithEntries(refused) },
     );
-    blameApp(error, app.defaults.blamesAppForFrames);
   }
   const stranded = findStranded(state, app, data.keys, sleepers);
   if (stranded.length > 0) {
     const list = stranded.map((frame) => `${formatCallFrame(frame)}: ${(fateOf(frame) as { why: string }).why}`);
     const calls = list.length === 1 ? "call waits" : `${list.length >= maxStranded ? "or more " : ""}calls wait`;
     const message = `${list.length} held ${calls} for a callee in code that has changed: ${shortList(countEqual(list))}`;
-    blameApp(refusals.add("MK_FRAMES_OUTDATED", message, { details: list, remedy: strandedRemedy }), true);
+    refusals.add("MK_FRAMES_OUTDATED", message, { details: list, remedy: strandedRemedy });
   }
   const found = findLostWork(state, survey.suspects, staying, (name, method) =>
     sleepers.code.lacksMethod(name, method),

@@ -107,7 +107,7 @@ function formatRenaming(name: string, stored: StoredKind | undefined, { kinds }:
 
 /** Notes on the URLs that stop working with this start. They are no warnings of the upgrade, which `--strict` would count. */
 export function* renamedKindNotes({ kinds }: NodeState, app: AppDefinition): Iterable<StartNote> {
-  const hasExactPaths = app.httpOptions?.exactPaths ?? app.defaults.exactPaths;
+  const hasExactPaths = app.httpOptions?.exactPaths ?? true;
   for (const { storedAs, path, names } of app.kinds.all.values()) {
     const stored = kinds?.get(storedAs);
     const before = stored?.renamed?.path ?? stored?.path ?? path;

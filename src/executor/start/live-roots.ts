@@ -26,14 +26,14 @@ export function livenessOfKeys(state: NodeState, app: AppDefinition): (object: o
     const isListed = state.keyed?.get(name) === object || state.ended?.has(object) === true;
     const isErased = state.erasing !== undefined && erasureOf(state, app.kinds, name) !== undefined;
     if (isListed && !isErased) return true;
-    // In older programs, and through a factory, another service may have kept the object of a key that is gone.
-    return app.defaults.renewsVolatiles && app.kinds.kindOf(name)?.sleeps === true ? false : undefined;
+    // Another service may have kept the object of a key that is gone, unless that key may sleep.
+    return app.kinds.kindOf(name)?.sleeps === true ? false : undefined;
   };
 }
 
 /** Notes the names of the services that leave the table of keys while a log is loaded. Undefined if `livenessOfKeys` would not use them. */
 export function watchFormerKeys(app: AppDefinition, state: () => NodeState | undefined): LoaderWatch | undefined {
-  if (!app.hasKeys || !app.defaults.renewsVolatiles) return undefined;
+  if (!app.hasKeys) return undefined;
   const classes = Array.from(app.kinds.all.values(), ({ type }) => classOf(type));
   if (!classes.some((record) => (record?.volatiles.size ?? 0) > 0)) return undefined;
   return {

@@ -11,7 +11,6 @@ import type { EffectState, WorkTables } from "../../turn/state/node-state.ts";
 import { repairHeldKeys } from "./held-keys.ts";
 import { unawaitedEffectOf } from "../../turn/work/letter-view.ts";
 import { mismatchOf, separateShares } from "../../turn/state/letter-inputs.ts";
-import { defaultsTable, sideOf } from "../../service/defaults.ts";
 import { LastOutline } from "../../turn/state/code-outline.ts";
 import { forgetOpenCalls } from "../../turn/state/peer-tables.ts";
 
@@ -44,8 +43,8 @@ const repairs: readonly Repair[] = [
   { upTo: "0.4.0", at: "beforeHooks", run: ({ turn, suspects }) => repairHeldKeys(turn, suspects) },
   // After a rollback, it left the mismatch out of the stub of a letter whose key fell asleep.
   { upTo: "0.7.0", at: "beforeHooks", run: adoptMismatchStubs },
-  // It answered calls of peers without taking them out of the table of open calls.
-  { upTo: "0.8.0", at: "beforeNewFields", run: distrustOpenCalls },
+  // It answered calls of peers without taking them out of the table of open calls, unless the app had `defaults: "0.9"`.
+  { upTo: "0.9.0", at: "beforeNewFields", run: distrustOpenCalls },
   // It did not detect deadlocks.
   { upTo: "0.4.0", at: "beforeRestarted", run: endOldDeadlocks },
 ];
@@ -110,10 +109,9 @@ function adoptMismatchStubs({ turn: { state } }: OlderData): void {
   else touch(total).letters = letters;
 }
 
-/** An older release cannot run an app with these defaults, so it has left others in the outline. */
 function distrustOpenCalls({ turn: { state } }: OlderData): void {
   if (state.peerCalls === undefined || state.outline === undefined) return;
-  if (sideOf(defaultsTable.keepsCalls, new LastOutline(state).defaults()) === "before") forgetOpenCalls(state);
+  if (!new LastOutline(state).hasTrackedOpenCalls) forgetOpenCalls(state);
 }
 
 function endOldDeadlocks({ turn }: OlderData): void {

@@ -25,6 +25,12 @@ export function parseConsent(given: unknown): number | undefined {
   });
 }
 
+const takeBackNote: StartNote = {
+  level: "warn",
+  message:
+    "the take-back undoes nothing that upgraded() has done. A newer version that would run it again needs --repeat-upgrade",
+};
+
 /** A start whose app has another version than the data. */
 export class VersionChange {
   /** The version that was taken back, if this start would run steps of `upgraded` on what it has converted. */
@@ -53,12 +59,11 @@ export class VersionChange {
 
   /** Call it in the first turn, before any code of the program. Errors: MK_UPGRADE_REPEATED. */
   admit(now: number, consentAt = 0): StartNote[] {
-    const { version, defaults } = this.#app;
+    const { version } = this.#app;
     const history = this.#history;
     const hasConsent = consentAt > history.changedAt;
     const changedAt = Math.max(Math.ceil(now), history.changedAt + 1, consentAt);
-    if (this.repeats !== undefined && !hasConsent && defaults.refusesRepeatedUpgrade)
-      throw this.#refusal(changedAt, consentAt > 0);
+    if (this.repeats !== undefined && !hasConsent) throw this.#refusal(changedAt, consentAt > 0);
     const converts = version > this.#from && (this.#converting.length > 0 || convertsKeys(this.#app, this.#from));
     touch(this.#state).versions = {
       changedAt,
@@ -67,23 +72,13 @@ export class VersionChange {
       convertedTo: Math.max(history.convertedTo, converts ? version : 0),
       undone: converts ? 0 : history.undone,
     };
-    if (version < this.#from && version < history.convertedTo) return [this.#takeBackNote()];
+    if (version < this.#from && version < history.convertedTo) return [takeBackNote];
     if (this.repeats === undefined) return [];
-    const advice = hasConsent
-      ? "--repeat-upgrade has allowed it"
-      : 'Check that nothing is converted, started or sent twice. With defaults: "0.7", such a start is refused';
-    return [{ level: "warn", message: `${this.#describe("runs")}. ${advice}` }];
+    return [{ level: "warn", message: `${this.#describe("runs")}. --repeat-upgrade has allowed it` }];
   }
 
   #describe(verb: string): string {
     return `upgraded(${this.#from}) of ${this.#converting.join(", ")} ${verb} on data that may be converted already: version ${this.repeats} was taken back, which undid nothing, so a step may run a second time`;
-  }
-
-  #takeBackNote(): StartNote {
-    const then = this.#app.defaults.refusesRepeatedUpgrade
-      ? "A newer version that would run it again needs --repeat-upgrade"
-      : "A newer version will run it a second time";
-    return { level: "warn", message: `the take-back undoes nothing that upgraded() has done. ${then}` };
   }
 
   #refusal(now: number, hasOldConsent: boolean): MaceKenError {

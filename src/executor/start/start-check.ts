@@ -1,8 +1,3 @@
-/**
- * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
- * order in which they stand here. It runs the restart turn after `requireFit`.
- */
-import { refuseChangedSteps } from "../../async/same-awaits.ts";
 import type { NodePart } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { FinishOptions, HeapLoader } from "../../heap/heap-loader.ts";
@@ -137,7 +132,6 @@ export class StartCheck {
     // A commit need not raise the version, so it can also be taken back under the same one.
     const isRollback = app.version <= state.version && (takesBack === true || takesBack === state.version);
     this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
-    if (app.defaults.refusesChangedSteps) for (const record of this.#loader.classes.missing) refuseChangedSteps(record);
     const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
     this.findings.sleeperPlan = sleepers;
     const constants = [...this.#loader.changedConstants, ...sleepers.changedConstants];
@@ -182,7 +176,7 @@ export class StartCheck {
     if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
-    if (app.defaults.warnsOfBrokenCalls && this.findings.upgrade.stuck.length > 0)
+    if (this.findings.upgrade.stuck.length > 0)
       for (const note of this.#addWarnings([stuckCallsWarning])) this.#note(note);
     for (const note of renamedKindNotes(state, app)) this.#note(note);
     const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);

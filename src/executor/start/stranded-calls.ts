@@ -18,7 +18,7 @@ export const strandedRemedy =
 
 /** Returns their functions that cannot go on. It finds none if the app accepts the loss. */
 export function findStranded(state: NodeState, app: AppDefinition, keys: KeyView, sleepers: SleeperPlan): object[] {
-  if (!app.defaults.refusesStrandedCalls || app.missingMethods === "dead-letters") return [];
+  if (app.missingMethods === "dead-letters") return [];
   const frames = new Set<object>();
   const readsKeys = findSleepingWork(sleepers).stuck.length > 0;
   for (const letter of everyLetter(state, readsKeys ? keys.stubsOnDisk() : [])) {

@@ -6,7 +6,7 @@
 /**
  * Marks a field as volatile, for a cache or anything else that can be created again. The function runs when the object is constructed and again at
  * each start and after each sleep of its key, with `this` bound to the object. It cannot use `this.turn` then. Changes of the field are neither stored nor undone.
- * With `defaults: "0.7"`, a key that may sleep also gets new values before the node repeats one of its handlers.
+ * A key that may sleep also gets new values before the node repeats one of its handlers.
  *
  * Use it where the class declares the field, or in a statement of the constructor that uses no parameters or local variables. Anywhere else the value
  * is stored like any other, and the compiler prints a warning.

@@ -8,7 +8,7 @@
  */
 import { type AsyncContext, contextOf, keepContext } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
-import { type EffectPolicy, policyIn, withoutLimits } from "../../service/effect.ts";
+import { type EffectPolicy, policyOf, withoutLimits } from "../../service/effect.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { effectsAbove } from "../../turn/contract/who-waits.ts";
 import { type QueuePlace, sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
@@ -195,7 +195,7 @@ export class EffectQueues implements QueuedEffectsView {
 
   #policyOf(name: string): EffectPolicy {
     const { options, limits } = this.#kernel;
-    const policy = policyIn(options.app.defaults, options.app.effects[name]);
+    const policy = policyOf(options.app.effects[name]);
     return limits.limitsEffects ? policy : withoutLimits(policy);
   }
 

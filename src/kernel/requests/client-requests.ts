@@ -163,7 +163,7 @@ export class ClientRequests {
     const plain = { kind: "external", request: request.request, key } as const;
     const origin = effects === undefined ? plain : { ...plain, effects };
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
-    const args = this.#app.defaults.skipsArguments ? withSkipped(request) : request.args;
+    const args = withSkipped(request);
     const message = withTrace({ service, method: request.method, args, origin, sender }, trace);
     const fence = this.#fenceToRaise(request, state);
     if (key === null) {

@@ -28,7 +28,7 @@ interface AskedOwner extends Linked<AskedOwner> {
   isSlow: boolean;
 }
 
-export type RequestApp = Pick<AppDefinition, "fair" | "defaults" | "ownerOf">;
+export type RequestApp = Pick<AppDefinition, "fair" | "ownerOf">;
 
 export class RequestQueue {
   length = 0;
@@ -41,7 +41,7 @@ export class RequestQueue {
 
   constructor(app: RequestApp) {
     this.#app = app;
-    this.isFair = app.fair && app.defaults.fairRequests;
+    this.isFair = app.fair;
   }
 
   #ownerOf({ service, mustRead }: ExternalRequest): string {

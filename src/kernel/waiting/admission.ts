@@ -26,7 +26,6 @@ export interface AdmissionPorts {
   readonly ownerLoad: OwnerLoad;
   readonly memory: Pick<MemoryUse, "verdict">;
   readonly isFair: boolean;
-  readonly pausesTimers: boolean;
   state(): NodeState;
   now(): number;
   /** The stored name of the service that an input is for, if that is known. */
@@ -82,7 +81,7 @@ export class OwnerAdmission {
     if (!ownerLoad.isHeavy(service)) return !this.isShort || ownerLoad.heavyCount <= maxHeavyOwners;
     const owner = topOfName(service);
     if (this.isShort || this.#isUsedUp(owner, timers)) return false;
-    return !this.#ports.pausesTimers || !this.producers.pausesTimer(owner, id);
+    return !this.producers.pausesTimer(owner, id);
   }
 
   admitsMessage(receiver: string, method: string, isUrgent: boolean): boolean {

@@ -16,7 +16,6 @@ const ageStepMs = 1_000;
 
 export interface LocalMessagePorts {
   readonly isFair: boolean;
-  readonly passesHeldMessages: boolean;
   readonly ownerLoad: OwnerLoad;
   readonly admission: OwnerAdmission;
   readonly aside: RetryLanes;
@@ -52,11 +51,10 @@ export class LocalMessages {
       hasBackpressure: (owner) => ports.ownerLoad.holdsMessagesTo(owner),
       limitsUrgent: () => ports.admission.isShort,
       isAnswer: (id) => this.#isAnswer(id),
-      continuesProducer: (id) => this.#continuesProducer(id),
       mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
     };
     this.#ports = ports;
-    this.#queue = new MessageQueue(gate, ports.passesHeldMessages);
+    this.#queue = new MessageQueue(gate);
     this.#lastInOrder = ports.isFair ? 0 : Infinity;
   }
 
@@ -100,13 +98,6 @@ export class LocalMessages {
   #isAnswer(id: number): boolean {
     const message = this.#ports.state().local.get(id);
     return message !== undefined && !("request" in message);
-  }
-
-  /** An answer is refused for no other reason. */
-  #continuesProducer(id: number): boolean {
-    const message = this.#ports.state().local.get(id)!;
-    if (!("request" in message)) return true;
-    return this.#ports.admission.producers.pausesOwnMessages(this.senderOf(id), message.request.method);
   }
 
   #admits(id: number, isUrgent: boolean): boolean {

@@ -32,8 +32,6 @@ export interface MessageGate {
   /** Whether urgent messages can add only a bounded amount of work, as in a shortage. */
   limitsUrgent(): boolean;
   isAnswer(id: number): boolean;
-  /** Whether this message, which was not admitted, would make a held-back owner send more (producers.ts). */
-  continuesProducer(id: number): boolean;
   /** Whether the messages that are in the way of this one are urgent. */
   mustNotWait(id: number, sender: string, receiver: string | undefined): boolean;
 }
@@ -68,13 +66,10 @@ export class MessageQueue {
   /** The entry that `peek` has chosen. */
   #chosen: Entry | undefined;
   readonly #gate: MessageGate;
-  /** Whether messages, and not only answers, may overtake those that wait for a held-back owner. */
-  readonly #passesHeldMessages: boolean;
   #sideQueueCount = 0;
 
-  constructor(gate: MessageGate, passesHeldMessages: boolean) {
+  constructor(gate: MessageGate) {
     this.#gate = gate;
-    this.#passesHeldMessages = passesHeldMessages;
   }
 
   /** Whether no message can run. */
@@ -157,10 +152,7 @@ export class MessageQueue {
     if (gate.isAnswer(wanted.id) && this.#mayStepAside(wanted, false)) return this.#stepAside(wanted);
     if (!this.#isUrgent(blocker, waiting)) return this.#senders.hold(waiting);
     const isStuck = !gate.admits(blocker.id, true);
-    // Where messages keep one order, answers begin to pass them only if they would otherwise continue a producer, or wait for memory.
-    const mayPass =
-      this.#passesHeldMessages || isStuck || isSideQueue(blocker.sender) || gate.continuesProducer(blocker.id);
-    const passed = mayPass ? this.#findPassable(wanted, isStuck) : undefined;
+    const passed = this.#findPassable(wanted, isStuck);
     if (passed !== undefined) this.#stepAside(passed);
     else if (isStuck) this.#senders.hold(waiting);
     else this.#chosen = blocker;
@@ -226,11 +218,10 @@ export class MessageQueue {
     this.#append(head);
   }
 
-  /** An answer has a side queue for itself. An owner's other messages share one, or one for each owner that they are for. */
+  /** An answer has a side queue for itself. An owner's other messages have one for each owner that they are for. */
   #sideNameOf({ id, sender, receiver = "" }: Entry): string {
     if (this.#gate.isAnswer(id)) return `#answer ${id}`;
-    const target = this.#passesHeldMessages ? topOfName(receiver) : "";
-    return `#from ${sender.owner.length} ${sender.owner} to ${target}`;
+    return `#from ${sender.owner.length} ${sender.owner} to ${topOfName(receiver)}`;
   }
 
   /** Removes the message that `peek` has returned. */

@@ -43,13 +43,11 @@ import type { AskedSleeper } from "../../turn/running/deferred-requests.ts";
 import { KeyOpener, type OpenerPorts } from "./key-opener.ts";
 import { OwnKeys } from "./own-key.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import type { Defaults } from "../../service/defaults.ts";
 import { hasVolatileFields, isOfVolatileValue, StaleVolatiles } from "./stale-volatiles.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 
 export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly kinds: Kinds;
-  readonly defaults: Defaults;
   indexes: KeyIndexes;
   readonly opener: KeyOpener;
   readonly own: OwnKeys;
@@ -64,7 +62,6 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   constructor(app: AppDefinition, heap: Heap, store: SortedStore, started: AwakeServices = new StartedKeys()) {
     const sleepers = new Sleepers(heap, store);
     this.kinds = app.kinds;
-    this.defaults = app.defaults;
     this.indexes = new KeyIndexes(heap, app, sleepers, false);
     this.#sleepers = sleepers;
     this.started = started;

@@ -20,7 +20,7 @@ export function validateService(nameOf: () => string, service: unknown, app: App
       { remedy: compileRemedy() },
     );
   }
-  validateEntries(classOfService(service), app.defaults);
+  validateEntries(classOfService(service));
   checkExclusive(classOfService(service), app.failure);
 }
 

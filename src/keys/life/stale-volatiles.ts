@@ -1,7 +1,7 @@
 /**
  * No undo reaches volatile fields, so they are *stale* after a run that the node will repeat: they remember what has not happened. A key
- * that may sleep must bear losing them at any time, so it is treated as if it had slept. Where the app's `defaults` or the service do not
- * allow that, the node warns instead.
+ * that may sleep must bear losing them at any time, so it is treated as if it had slept. For any other service, the node warns
+ * instead.
  */
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
@@ -28,10 +28,9 @@ interface RenewedKeys {
 
 type RepeatedCode = "a handler" | "restarted()";
 
-const renewalAdvice = 'With defaults: "0.7", a key that may sleep gets new ones';
 const advice: Readonly<Record<RepeatedCode, string>> = {
-  "a handler": `${renewalAdvice}. Elsewhere, change them only at the end of the handler`,
-  "restarted()": `${renewalAdvice}. Elsewhere, let restarted() assign them, and not add to them`,
+  "a handler": "Change them only at the end of the handler",
+  "restarted()": "Let restarted() assign them, and not add to them",
 };
 
 export class StaleVolatiles {
@@ -67,7 +66,7 @@ export class StaleVolatiles {
   #mayRenew({ name, copy }: EnteredKey, repeated: RepeatedCode): boolean {
     const { app, indexes } = this.#keys!;
     if (!indexes().isLive || (repeated === "restarted()" && copy !== undefined)) return true;
-    return app.defaults.renewsVolatiles && app.maySleep(name!);
+    return app.maySleep(name!);
   }
 
   #reload(turn: ActiveTurn, key: EnteredKey, repeated: RepeatedCode): void {

@@ -138,7 +138,7 @@ export class SleeperUpgrades {
   /** Call it when such a turn has failed. Returns whether the upgrade of a key is to blame. The turn must then run again at once. */
   takeFailure(error: unknown): boolean {
     const name = this.#suspect;
-    if (name === undefined || (error instanceof MaceKenError && error.code === "MK_ASSERTION_FAILED")) return false;
+    if (name === undefined) return false;
     this.#failure = describeFailure(name, error);
     this.#failedNames.add(name);
     if (this.#failedNames.size > maxFailedNames) this.#failedNames.delete(this.#failedNames.values().next().value!);

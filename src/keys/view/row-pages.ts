@@ -10,7 +10,6 @@ import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { KindDefinition, Kinds } from "../../service/kinds.ts";
 import type { RowSource } from "../../turn/current/turn-keys.ts";
 import { type Range, rangeAfter } from "../../lists/list-pages.ts";
-import { searchVersionOf } from "../../lists/rebuild/list-identity.ts";
 import { isRowKey, rowInEntry, tableInKey } from "../../lists/rows/row-entries.ts";
 import {
   groupOfRow,
@@ -69,7 +68,7 @@ export async function firstRows(
   const list = state.lists!.get(query.list)!;
   const range = rangeOfQuery(list, query);
   const { from, below, reverse, limit } = range;
-  const search = searchOf(query, list);
+  const search = searchOf(query);
   // One row more than the limit shows whether there is a next page.
   const found = new FirstItems<string>(limit + 1, reverse ? (a, b) => compareTexts(b, a) : compareTexts);
   const consider = (row: string): void => {
@@ -108,9 +107,9 @@ function readBatch(store: SortedStore, list: StoredList, index: RowSource | unde
   return (reverse ? rows.reverse() : rows).slice(0, limit);
 }
 
-function searchOf({ list, search = "" }: RowQuery, stored: StoredList): TextSearch | undefined {
+function searchOf({ list, search = "" }: RowQuery): TextSearch | undefined {
   try {
-    return parseSearch(list, search, false, searchVersionOf(stored));
+    return parseSearch(list, search, false);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
     throw new MaceKenError("MK_USAGE", error.message, { remedy: "Search for fewer words." });

@@ -7,7 +7,7 @@ import { withoutHints } from "../../heap/changes/write-hints.ts";
 import { Writer } from "../../codec/writer.ts";
 import { type ListDefinition, type Slice, slices, type SliceStamp } from "../../service/list.ts";
 import type { StoredList } from "../../turn/state/key-tables.ts";
-import type { SearchVersion } from "../../service/words.ts";
+import { searchVersion } from "../../service/words.ts";
 import { hasRenamingWithHash } from "./minified-renaming.ts";
 
 type SliceIdentity = Pick<SliceStamp, "hash" | "fields">;
@@ -23,8 +23,8 @@ interface StoredStamp extends SliceIdentities {
   readonly program?: string;
   /** The hash of that program's helpers. Releases before 0.8.0 drop it. */
   readonly helpers?: string;
-  /** The rules by which that program has folded words. Absent for 1, and releases before 0.8.0 drop it. */
-  readonly searchVersion?: SearchVersion;
+  /** The rules by which that program has folded words. Absent for 1. */
+  readonly searchVersion?: number;
 }
 
 export interface FunctionChange {
@@ -64,20 +64,15 @@ function hashedBytes(text: string, isUnique: boolean): Uint8Array {
 }
 
 /** `program`, `helpers`: their hashes. Undefined if there is nothing to store. */
-export function stampToStore(
-  definition: ListDefinition,
-  program?: string,
-  helpers?: string,
-  searchVersion: SearchVersion = 1,
-): string | undefined {
+export function stampToStore(definition: ListDefinition, program?: string, helpers?: string): string {
   const { stamp, isUnique } = definition;
   const ofFunction = stamp && { source: hashOfFunction(definition), isUnique, ...identitiesOf(definition) };
-  if (ofFunction === undefined && program === undefined && searchVersion === 1) return undefined;
-  return JSON.stringify({ ...ofFunction, program, helpers, ...(searchVersion > 1 && { searchVersion }) });
+  return JSON.stringify({ ...ofFunction, program, helpers, searchVersion });
 }
 
-export function searchVersionOf({ stamp = "{}" }: StoredList): SearchVersion {
-  return (JSON.parse(stamp) as StoredStamp).searchVersion ?? 1;
+/** Whether the words in the list's rows, if it has any, were folded by other rules than today's. */
+export function hasOtherWords({ stamp = "{}" }: StoredList): boolean {
+  return (JSON.parse(stamp) as StoredStamp).searchVersion !== searchVersion;
 }
 
 /** The slices of a stamped function, with their outer values in their hashes. If those are unknown, the function's text stands for them. */

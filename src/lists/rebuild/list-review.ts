@@ -20,17 +20,11 @@ import {
   noKeyChanges,
   seemsSelfContained,
 } from "./changed-fields.ts";
-import {
-  compareFunction,
-  type FunctionChange,
-  hashOfFunction,
-  searchVersionOf,
-  stampToStore,
-} from "./list-identity.ts";
+import { compareFunction, type FunctionChange, hashOfFunction, hasOtherWords, stampToStore } from "./list-identity.ts";
 import { firstOf, hasBegun, type ListPasses, pendingSlice, type Doubt, upgradedChangesRows } from "./list-passes.ts";
-import { checkSample, findSharingFields } from "./list-samples.ts";
+import { checkSample } from "./list-samples.ts";
 
-const otherWords = "`defaults` has other rules for the words of `text`";
+const otherWords = "the words of its `text` were folded by earlier rules";
 
 export class ListReview {
   readonly #lists: StoredLists;
@@ -58,7 +52,6 @@ export class ListReview {
     }
     if (state.lists === undefined) touch(state).lists = new Map();
     const lists = state.lists!;
-    const { searchVersion } = turn.keys!.defaults;
     for (const id of [...lists.keys()]) if (!declared.has(id)) lists.delete(id);
     // The earliest data of record format 5 have tables of rows without a number.
     for (const rows of tablesOf(state)) if (rows.table === undefined) touch(rows).table = newTable(state).table;
@@ -75,10 +68,8 @@ export class ListReview {
         if (changesOf === undefined) startWithEmptyCopies(state, made);
         else this.#beginNew(turn, list, made);
       } else this.#review(turn, list, stored, changesOf!(list.kind));
-      storeStamp(
-        lists.get(list.id)!,
-        stampToStore(list.definition, ports.programHash, ports.helpersHash, searchVersion),
-      );
+      const stamp = stampToStore(list.definition, ports.programHash, ports.helpersHash);
+      if (stamp !== lists.get(list.id)!.stamp) touch(lists.get(list.id)!).stamp = stamp;
       planRequests(state, lists.get(list.id)!);
       reviewDuplicates(list, lists.get(list.id)!);
     }
@@ -98,7 +89,7 @@ export class ListReview {
     if (isEdited) this.#edited.add(list);
     this.#changes.set(list.kind, changes);
     this.#rebuildIfOutdated(turn, list, change, changes);
-    if (searchVersionOf(stored) !== turn.keys!.defaults.searchVersion) this.#refolded.add(list);
+    if (hasOtherWords(stored)) this.#refolded.add(list);
     const doubt = findDoubt(turn, list, change, changes);
     if (this.#refolded.has(list) && !isSerious(doubt)) this.#doubts.set(list, { reason: otherWords });
     else if (doubt !== undefined) this.#doubts.set(list, doubt);
@@ -113,21 +104,16 @@ export class ListReview {
   #rebuildIfOutdated(turn: ActiveTurn, list: DeclaredList, change: FunctionChange, changes: KeyChanges): void {
     const stored = storedList(turn.state, list.id);
     const { slice } = change;
-    const { rebuildsOnSuspicion } = turn.keys!.defaults;
-    const ofUpgraded = rebuildsOnSuspicion
-      ? firstSliceReading(list, changes.byUpgraded ?? [])
-      : firstSliceNaming(list, changes.namedByUpgraded);
-    const firstSliceWith = rebuildsOnSuspicion ? firstSliceReading : firstSliceNaming;
-    const ofCode = firstOf([slice, firstSliceWith(list, unfollowedFields(change, changes))]);
+    const ofUpgraded = firstSliceNaming(list, changes.namedByUpgraded);
+    const ofCode = firstOf([slice, firstSliceNaming(list, unfollowedFields(change, changes))]);
     const rebuild = (reason: string, isForUpgrade = false): void =>
       this.#passes.rebuild(turn, list, reason, firstOf([ofUpgraded, ofCode]), isForUpgrade);
-    const isUpgrade = meetsUpgrade(change, changes);
 
     if (this.#edited.has(list)) rebuild("its function has changed");
     else if (stored.hasFailed === true) this.#passes.rebuild(turn, list, "its last rebuild failed for some keys");
     else if (needsRebuildForUpgrade(stored, ofUpgraded, changes.isNewVersion))
       rebuild("its class has `upgraded`", slice === undefined);
-    else if (ofCode !== undefined && ((isUpgrade && rebuildsOnSuspicion) || stored.rebuild !== undefined))
+    else if (ofCode !== undefined && stored.rebuild !== undefined)
       rebuild("it may use a field or helper that is new or has changed");
   }
 
@@ -150,19 +136,12 @@ export class ListReview {
   }
 
   #finishKind(turn: ActiveTurn, kind: KindDefinition): void {
-    const { mutated, isNewVersion, usesKey } = this.#changes.get(kind) ?? noKeyChanges;
-    const sharing = turn.keys!.defaults.rebuildsOnSuspicion ? findSharingFields(turn, this.#lists, kind, mutated) : [];
-    for (const list of kind.lists) {
-      const slice = firstSliceReading(list, sharing);
-      const reason = "`upgraded` may change an object that it reads through another field";
-      if (needsRebuildForUpgrade(storedList(turn.state, list.id), slice, isNewVersion))
-        this.#passes.rebuild(turn, list, reason, slice, true);
-    }
+    const { isNewVersion, usesKey } = this.#changes.get(kind) ?? noKeyChanges;
     const isInDoubt = kind.lists.some((list) => this.#edited.has(list) || isSerious(this.#doubts.get(list)));
     const { changed, changedAsleep, hasAllKeys } = checkSample(turn, this.#lists, kind, {
       edited: this.#edited,
       takesAllAwake: isNewVersion && usesKey,
-      isRoutine: turn.keys!.defaults.samplesFewKeys && !isInDoubt && turn.ports.programHash !== undefined,
+      isRoutine: !isInDoubt && turn.ports.programHash !== undefined,
     });
     for (const list of kind.lists.filter((each) => changed.has(each))) {
       const suspected = changedAsleep.has(list) ? undefined : this.#doubts.get(list)?.suspected;
@@ -190,14 +169,13 @@ function findDoubt(
 ): Doubt | undefined {
   const stored = storedList(turn.state, list.id);
   const { byUpgraded, mutated, isNewVersion } = changes;
-  const { rebuildsOnSuspicion } = turn.keys!.defaults;
   // An object that `upgraded` changes in place may also be in a field that the list reads.
   const suspected = mutated.length > 0 ? "group" : firstSliceReading(list, byUpgraded ?? []);
-  if (suspected !== undefined && !rebuildsOnSuspicion && !isGuarded(stored, suspected, isNewVersion))
+  if (suspected !== undefined && !isGuarded(stored, suspected, isNewVersion))
     return { reason: "`upgraded` may change its rows", holds: "writers", suspected };
   const ownChange = findOwnChange(list, change, changes);
   const doubt = ownChange === undefined ? findChangeOfProgram(turn, list, change, changes) : { reason: ownChange };
-  const mayHold = list.definition.isUnique && isNewVersion && byUpgraded !== undefined && !rebuildsOnSuspicion;
+  const mayHold = list.definition.isUnique && isNewVersion && byUpgraded !== undefined;
   if (!mayHold || !isSerious(doubt)) return doubt;
   // `upgraded` leaves the list alone, so only other new code can put a key into a group that seems to be free.
   const hasNewCode = (ownChange !== undefined && meetsUpgrade(change, changes)) || hasOtherHelpers(turn, change);
@@ -268,10 +246,4 @@ function reviewDuplicates({ definition }: DeclaredList, stored: StoredList): voi
 function needsRebuildForUpgrade(stored: StoredList, slice: Slice | undefined, isNewVersion: boolean): boolean {
   const pending = pendingSlice(stored);
   return slice !== undefined && (isNewVersion || firstOf([pending, slice]) !== pending);
-}
-
-function storeStamp(stored: StoredList, stamp: string | undefined): void {
-  if (stamp === stored.stamp) return;
-  if (stamp === undefined) delete touch(stored).stamp;
-  else touch(stored).stamp = stamp;
 }

@@ -6,7 +6,6 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
 import { isExpected, sliceOfChange } from "./moved-rows.ts";
-import { fieldsSharingObjects } from "./shared-objects.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import type { StoredList, StoredRows } from "../../turn/state/key-tables.ts";
@@ -31,7 +30,7 @@ export interface SampleOptions {
   readonly edited: ReadonlySet<DeclaredList>;
   /** All awake keys are compared, because `upgraded` has just used them. */
   readonly takesAllAwake: boolean;
-  /** Nothing is known to have changed for the lists of the kind, and the app's defaults allow the small sample. */
+  /** Nothing is known to have changed for the lists of the kind. */
   readonly isRoutine: boolean;
 }
 
@@ -90,20 +89,6 @@ export function checkSample(
     }
   }
   return { changed, changedAsleep, hasAllKeys: sampledCount === keyCount };
-}
-
-/** The other listed fields that `upgraded` may change in sleepers when it changes the objects in the fields `mutated`. */
-export function findSharingFields(
-  turn: ActiveTurn,
-  lists: StoredLists,
-  kind: KindDefinition,
-  mutated: readonly string[],
-): string[] {
-  if (mutated.length === 0 || lists.names.count(kind) === lists.names.awake.count(kind)) return [];
-  const found = new Set<string>();
-  for (const { key } of sampleOf(turn, lists, kind, sampleSizes.full, false))
-    for (const field of fieldsSharingObjects(turn.state, kind, key.service, mutated)) found.add(field);
-  return [...found];
 }
 
 function* sampleOf(

@@ -31,7 +31,7 @@ import { refuseThenable } from "../../turn/running/call-handler.ts";
 import type { StoredRows } from "../../turn/state/key-tables.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sortable.ts";
 import { listFunction } from "../../turn/current/turn-keys.ts";
-import { foldedWords, type SearchVersion } from "../../service/words.ts";
+import { foldedWords, searchVersion } from "../../service/words.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 import { readNarrow } from "../../codec/narrow-text.ts";
 
@@ -56,8 +56,7 @@ const rowBytes = new Uint8Array(maxRowBytes);
 
 /** The key's rows in a list; undefined if it has none. Errors: MK_LIST_FAILED. */
 export function computeRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey): StoredRows | undefined {
-  const compute = (): StoredRows | undefined =>
-    encodeRows(list, key.params, list.definition.entry(key.service), turn.keys!.defaults.searchVersion);
+  const compute = (): StoredRows | undefined => encodeRows(list, key.params, list.definition.entry(key.service));
   try {
     requireVolatiles(key.service);
     return turn.code.within("pureCode", listFunction, () => whileReading(list.id, compute));
@@ -91,12 +90,7 @@ export function listFailed(list: DeclaredList, name: string, why: string, cause?
   });
 }
 
-function encodeRows(
-  list: DeclaredList,
-  params: readonly string[],
-  returned: unknown,
-  version: SearchVersion,
-): StoredRows | undefined {
+function encodeRows(list: DeclaredList, params: readonly string[], returned: unknown): StoredRows | undefined {
   if (returned === undefined || returned === null) return undefined;
   refuseThenable(returned, list.id);
   const listed: readonly unknown[] = Array.isArray(returned) ? returned : [returned];
@@ -120,7 +114,7 @@ function encodeRows(
     if (texts !== undefined) textLength += texts.reduce((sum, text) => sum + text.length, 0);
     if (textLength > maxTextLength)
       throw new InvalidRow(`returned more than ${maxTextLength} characters (UTF-16 code units) as \`text\``);
-    const value = texts === undefined ? encodeValue(row) : withWords(encodeValue(row), texts, version);
+    const value = texts === undefined ? encodeValue(row) : withWords(encodeValue(row), texts);
     // Joining makes one flat string, where `+` would keep all pieces in memory.
     return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, value].join("");
   });
@@ -147,7 +141,6 @@ function checkedRow(listed: unknown): {
   if (name !== undefined) throw new InvalidRow(`returned the unknown field ${JSON.stringify(name)} beside \`row\``);
   if (!Array.isArray(group)) throw new InvalidRow("returned a group that is not an array");
   if (Array.isArray(order) && order.length === 0) throw new InvalidRow("returned an empty array as an order");
-  // An inherited `text` is ignored, as it was before 0.7.0.
   const texts = names.includes("text") ? checkedTexts(Reflect.get(listed, "text")) : undefined;
   return { group, order, row, texts };
 }
@@ -160,10 +153,10 @@ function checkedTexts(text: unknown): string[] {
 }
 
 /** Two spaces separate the texts, so that no phrase reaches from one into the next. */
-function withWords(value: string, texts: readonly string[], version: SearchVersion): string {
+function withWords(value: string, texts: readonly string[]): string {
   const header = String.fromCharCode(tag.rowWithWords, value.length >> 8, value.length & 0xff);
-  const words = texts.map((text) => foldedWords(text, version)).join("  ");
-  return `${header}${value} ${words}${" ".repeat(version)}`;
+  const words = texts.map(foldedWords).join("  ");
+  return `${header}${value} ${words}${" ".repeat(searchVersion)}`;
 }
 
 function invalidSortable(what: string): Error {

@@ -21,25 +21,9 @@ export interface RowSink {
   flush(): boolean;
 }
 
-/** Takes the first row at each position. That is right for one group, and the rule for `anyOf` before "0.8". */
-export class FirstRowSink implements RowSink {
-  /** Whether it has dropped a row with another value or other words. */
-  hasLostRow = false;
-  readonly #visitor: RowVisitor;
-
-  constructor(visitor: RowVisitor) {
-    this.#visitor = visitor;
-  }
-
-  add(row: ScannedRow, repeated: ScannedRow | undefined): boolean {
-    if (repeated === undefined) return this.#visitor.matches(row) && this.#visitor.visit(row) === true;
-    this.hasLostRow ||= row.content !== repeated.content;
-    return false;
-  }
-
-  flush(): boolean {
-    return false;
-  }
+/** For one group, in which each row has a position of its own. */
+export function directSink(visitor: RowVisitor): RowSink {
+  return { add: (row) => visitor.matches(row) && visitor.visit(row) === true, flush: () => false };
 }
 
 /** Merges the matching siblings that have an equal value and different groups. It needs all siblings of each row. */

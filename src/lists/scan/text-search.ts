@@ -1,16 +1,17 @@
 /** Splits what a user has typed into terms, and finds them among the words of rows (service/words.ts). No row is decoded for that. */
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
-import { foldedWords, type SearchVersion } from "../../service/words.ts";
+import { foldedWords } from "../../service/words.ts";
 import type { ScannedRow } from "./scanned-row.ts";
 import { SearchTerm } from "./search-term.ts";
 
 const maxTerms = 32;
 const maxSearchLength = 1_000;
-/** Matches a text in quotes, or else one without spaces and quotes. So a quote that is never closed is skipped. */
-const typedTerm = /["“”„](?<quoted>[^"“”„]*)["“”„]|[^\s"“”„]+/g;
-/** In version 2, a quote behind a digit opens nothing, because it stands for inches. */
-const typedTermWithInches = new RegExp(`(?<!\\p{N})${typedTerm.source}`, "gu");
+/**
+ * Matches a text in quotes, or else one without spaces and quotes. So a quote that is never closed is skipped. A quote behind a digit
+ * opens nothing, because it stands for inches.
+ */
+const typedTerm = /(?<!\p{N})["“”„](?<quoted>[^"“”„]*)["“”„]|[^\s"“”„]+/gu;
 
 export class TextSearch {
   readonly terms: readonly SearchTerm[];
@@ -47,22 +48,17 @@ export class TextSearch {
 }
 
 /** Undefined for a blank text, which selects all rows. The text comes from callers, so one beyond the limits throws a Rejection. */
-export function parseSearch(
-  list: string,
-  typed: string,
-  anyTerm: boolean,
-  version: SearchVersion,
-): TextSearch | undefined {
+export function parseSearch(list: string, typed: string, anyTerm: boolean): TextSearch | undefined {
   if (typed.length > maxSearchLength) throw searchTooLong();
   if (typed.trim() === "") return undefined;
   const distinct = new Map<string, boolean>();
-  for (const match of typed.matchAll(version === 1 ? typedTerm : typedTermWithInches)) {
-    const words = foldedWords(match[0], version);
+  for (const match of typed.matchAll(typedTerm)) {
+    const words = foldedWords(match[0]);
     const term = match.groups!["quoted"] === undefined ? words : `${words} `;
     if (words !== "") distinct.set(term, distinct.get(term) || hasDecimal(match[0]));
   }
   if (distinct.size > maxTerms) throw searchTooLong();
-  const terms = Array.from(distinct, ([words, isDecimal]) => new SearchTerm(words, version, isDecimal));
+  const terms = Array.from(distinct, ([words, isDecimal]) => new SearchTerm(words, isDecimal));
   return new TextSearch(list, terms, anyTerm);
 }
 

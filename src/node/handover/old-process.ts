@@ -72,7 +72,6 @@ export interface OldNode {
   readonly http: { readonly loaded: Promise<NodeHttp> | undefined };
   readonly options: {
     readonly takeOverGraceMs: number;
-    readonly awaitsLateCalls: boolean;
     readonly exitsWhenTakenOver: boolean;
     onNote(note: Note): void;
   };
@@ -402,7 +401,6 @@ export class HandOver {
     return new ProgramWork({
       // The connections for a log in a database cannot be told from those of the program.
       usualResources: usual && storage.log ? { ...usual, sockets: Infinity } : usual,
-      awaitsLateCalls: options.awaitsLateCalls,
       hasOpenCalls: () => driver.unanswered > 0,
       hasPredecessor: () => storage.old?.isConnected === true,
       canCall: () => this.#channel.isOpen,

@@ -1,7 +1,6 @@
 /**
  * Decides when the program in the old process has finished its work after a handover. A program can say so with `onMoved`.
- * But most do not track what they do after an answer, so their calls and open resources are watched as well. Older
- * programs stop their intervals only when the process ends, so for them it does not wait (`awaitsLateCalls`).
+ * But most do not track what they do after an answer, so their calls and open resources are watched as well.
  */
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../base/error.ts";
@@ -17,7 +16,6 @@ const pollMs = 20;
 export interface ProgramWorkPorts {
   /** What the program had open when it began to serve. Undefined if resources say nothing about its work. */
   readonly usualResources: OpenResources | undefined;
-  readonly awaitsLateCalls: boolean;
   /** Whether a call waits for its answer. */
   hasOpenCalls(): boolean;
   /** Whether an even older process may still pass a call on. */
@@ -55,18 +53,17 @@ export class ProgramWork {
 
   /** Call it when the last connection is gone. Resolves with the work that is left, at the latest after `timeoutMs`. */
   async finish(timeoutMs: number): Promise<CutOff> {
-    const { awaitsLateCalls, canCall, hasPredecessor, onNote } = this.#ports;
+    const { canCall, onNote } = this.#ports;
     let busyAtMs = performance.now();
     const isQuietSince = (atMs: number): boolean => performance.now() - atMs >= quietPeriod.ms;
     const isDone = (): boolean => {
       if (this.#isInHook) return false;
       if (!canCall()) return true;
-      if (!awaitsLateCalls) return !hasPredecessor();
       if (this.#hasCallers() || hasAny(this.#unfinished())) busyAtMs = performance.now();
       return isQuietSince(Math.max(busyAtMs, this.#calledAtMs));
     };
     await waitUntil(isDone, timeoutMs, pollMs);
-    if (awaitsLateCalls && canCall() && !isQuietSince(this.#calledAtMs))
+    if (canCall() && !isQuietSince(this.#calledAtMs))
       onNote({
         level: "warn",
         message: `the program is still calling the node at the end of the grace period: its calls are cut off after number ${this.#calls}`,

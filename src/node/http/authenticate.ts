@@ -4,12 +4,10 @@ import { asksToRepeat } from "../../codec/outcome-bytes.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
-import { getsOnlyRequest } from "./authenticate-arguments.ts";
 import type { HttpAnswer, RequestHead } from "./http-exchange.ts";
 import { callerOf } from "./user.ts";
 import { pathOf, withoutOrigin } from "./http-request.ts";
 import { challenge } from "./http-answer.ts";
-import type { Defaults } from "../../service/defaults.ts";
 
 export type Identified =
   | { readonly caller: Caller }
@@ -22,12 +20,10 @@ export async function identify(
   makeRequest: () => Request,
   asked: AskedMessage,
   authenticate: NonNullable<HttpOptions<unknown>["authenticate"]>,
-  defaults: Defaults,
   onNote: (note: Note) => void,
 ): Promise<Identified> {
   try {
-    const given = getsOnlyRequest(authenticate, defaults) ? [makeRequest()] : [makeRequest(), asked];
-    const found: unknown = await authenticate(...(given as [Request, AskedMessage]));
+    const found: unknown = await authenticate(makeRequest(), asked);
     if (isResponse(found)) return { refusal: await answerOf(found) };
     if (found !== undefined && found !== null) return { caller: callerOf(found) };
     return refused("MK_UNAUTHENTICATED", "the request has no user who may call");

@@ -127,8 +127,6 @@ interface Head {
   readonly target: Route;
   readonly format: BodyFormat;
   readonly caller: Caller | undefined;
-  /** An answer that JSON cannot represent undoes the request. */
-  readonly isStrict: boolean;
   /** Whether this process is a standby, which only answers reads. */
   readonly isStandbyRead: boolean;
   readonly trace: string | undefined;
@@ -218,17 +216,14 @@ export class HttpEdge implements HttpHandler {
     if (target === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
     if (target.refusal !== undefined) return this.#refuse(exchange, target.refusal, format);
-    if ((this.#http.exactPaths ?? this.#app.defaults.exactPaths) && !isForUser) {
+    if (this.#http.exactPaths !== false && !isForUser) {
       const refusal = this.#router.refusalOfSpelling(path, target, mount !== undefined);
       if (refusal !== undefined) return this.#refuse(exchange, refusal, format);
     }
-    const isStrict =
-      format === "json" &&
-      (mount !== undefined || this.#options.http !== undefined || this.#app.defaults.undoesUnfitAnswers);
     const trace = this.#options.traceOf?.(exchange.headers);
     const asking = exchange.headers[effectsHeader];
     const effects = asking === undefined ? undefined : effectsIn(asking);
-    const head: Head = { target, format, caller: undefined, isStrict, isStandbyRead, trace, effects };
+    const head: Head = { target, format, caller: undefined, isStandbyRead, trace, effects };
     if (this.#http.authenticate === undefined) return this.#message(exchange, head);
     void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
@@ -249,7 +244,7 @@ export class HttpEdge implements HttpHandler {
     if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
     const makeRequest = (): Request =>
       webRequest(head(), this.#router.canonicalPath(target), target.depth, this.#http.basePath);
-    return identify(makeRequest, asked, this.#http.authenticate!, this.#app.defaults, this.#noteAuthenticate);
+    return identify(makeRequest, asked, this.#http.authenticate!, this.#noteAuthenticate);
   }
 
   // ---- live answers
@@ -335,7 +330,7 @@ export class HttpEdge implements HttpHandler {
     const document = this.#options.document!;
     if (!isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) return false;
     this.#routeNames?.name(exchange, documentPath);
-    void documentAnswer(exchange, this.#http, this.#app.defaults, document, this.#noteAuthenticate).then((answer) =>
+    void documentAnswer(exchange, this.#http, document, this.#noteAuthenticate).then((answer) =>
       exchange.answer(answer),
     );
     return true;
@@ -395,7 +390,7 @@ export class HttpEdge implements HttpHandler {
 
   #submit(
     exchange: HttpExchange,
-    { target, format, caller, isStrict, isStandbyRead, trace, effects }: Head,
+    { target, format, caller, isStandbyRead, trace, effects }: Head,
     { key, session }: RequestKey,
     args: readonly unknown[],
     repetition?: Repetition,
@@ -408,7 +403,8 @@ export class HttpEdge implements HttpHandler {
     if (why !== undefined)
       return exchange.answer(this.#counted(this.#answerTo(backpressureOutcome({ key, session }, why), format, true)));
     const via = session === undefined ? "http" : "client";
-    const accepts = isStrict ? this.#acceptsJson : undefined;
+    // An answer that JSON cannot represent undoes the request.
+    const accepts = format === "json" ? this.#acceptsJson : undefined;
     const mustRead = exchange.method !== "POST";
     const { context } = exchange;
     // The fields are listed, because a spread here costs a few percent of a request.

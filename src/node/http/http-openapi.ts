@@ -9,7 +9,6 @@ import { identify } from "./authenticate.ts";
 import { errorAnswer, faultAnswer } from "./http-answer.ts";
 import type { HttpAnswer, HttpExchange } from "./http-exchange.ts";
 import { pathOf } from "./http-request.ts";
-import type { Defaults } from "../../service/defaults.ts";
 
 const documentName = "openapi.json";
 export const documentPath = `/${documentName}`;
@@ -31,7 +30,6 @@ export function isForDocument(
 export async function documentAnswer(
   exchange: HttpExchange,
   http: HttpOptions<unknown>,
-  defaults: Defaults,
   text: (server: string) => string,
   onNote: (note: Note) => void,
 ): Promise<HttpAnswer> {
@@ -42,7 +40,7 @@ export async function documentAnswer(
     const url = `${head.origin}${http.basePath ?? ""}${documentPath}`;
     const makeRequest = (): Request => new Request(url, { method: head.method, headers: head.headers });
     const asked = Object.defineProperty({ service: "", message: documentName }, "native", { value: native });
-    const found = await identify(makeRequest, asked, http.authenticate, defaults, onNote);
+    const found = await identify(makeRequest, asked, http.authenticate, onNote);
     if (!("caller" in found)) return found.refusal ?? errorAnswer(found.error, format);
   }
   // A framework or a proxy may have removed the path of the mount. The server URL "." is relative to the document, so

@@ -39,7 +39,7 @@ export function classesOfApp(
     classes = classesOf(Object.entries(made).map(([each, service]) => [each === example ? anyKey : each, service]));
     throw new MaceKenError("MK_START_FAILED", "all services are known");
   });
-  const trial = new AppDefinition({ version, failure: app.failure, defaults: app.defaults, kinds }, all, effects);
+  const trial = new AppDefinition({ version, failure: app.failure, kinds }, all, effects);
   const kernel = new Kernel({
     name,
     app: trial,

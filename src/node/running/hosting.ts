@@ -2,7 +2,6 @@
 import type { Server } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import { setImmediate } from "../../base/timers-node.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Submit } from "../handover/conversation.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 
@@ -30,24 +29,13 @@ function isHttpServer(given: unknown): boolean {
   );
 }
 
-/** Call it before the node opens `http` with its own server. Errors: MK_USAGE, if the app `refuses` a wrong `server`. */
-export function reportUnusedServer(given: unknown, refuses: boolean, onNote: (note: Note) => void): void {
+/** Call it before the node opens `http` with its own server. Errors: MK_USAGE. */
+export function refuseUnusedServer(given: unknown): void {
   if (!given) return;
   const what = isHttpServer(given) ? "is listening already" : "is not a server of node:http or node:https";
   const remedy =
     "Pass createServer(app) for Express, app.server for Fastify, or createAdaptorServer(app) for Hono, and do not call `listen`.";
-  if (refuses) throw new MaceKenError("MK_USAGE", `\`server\` ${what}`, { remedy });
-  if (!hasCode(given)) return;
-  const message = `\`server\` is ignored, because it ${what}: the node answers at \`http\` by itself, without your routes, middleware and login`;
-  onNote({ level: "warn", message, fields: { remedy } });
-}
-
-/** Tells a handler, an app or a wrapper of one from plain data, which may be a setting of the program. */
-function hasCode(given: unknown): boolean {
-  const isCode = (value: unknown): boolean =>
-    Object(value) === value &&
-    ![Object.prototype, Array.prototype, URL.prototype, null].includes(Object.getPrototypeOf(value));
-  return isCode(given) || Object.values(Object.getOwnPropertyDescriptors(given)).some(({ value }) => isCode(value));
+  throw new MaceKenError("MK_USAGE", `\`server\` ${what}`, { remedy });
 }
 
 /** The servers on which a node has called `listen`. A program may pass one again after a start has failed. */

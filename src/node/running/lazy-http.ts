@@ -12,7 +12,6 @@ import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import { isDev } from "../http/admin-access.ts";
-import { missingArgumentNote } from "../http/authenticate-arguments.ts";
 import { KnownMessages } from "../http/known-messages.ts";
 import { LoadHistory } from "../watching/load-history.ts";
 import { filesAreGone, loadedSoon } from "./loaded-soon.ts";
@@ -44,9 +43,6 @@ export class LazyHttp {
   constructor(options: LazyHttpOptions) {
     this.#options = options;
     this.#history = options.dashboard && new LoadHistory(options.kernel, options.figures);
-    const isFirstPart = (options.kernel.options.part?.index ?? 0) === 0;
-    const note = isFirstPart ? missingArgumentNote(options.app) : undefined;
-    if (note !== undefined) options.onNote?.(note);
   }
 
   load(): Promise<NodeHttp> {

@@ -44,7 +44,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   /**
    * How long an idle HTTP connection is kept. It must be longer than the keep-alive time of a load balancer in front of the node,
    * or some requests get a 502. Default "620 s", enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
-   * With `server` there is no default: this sets its `keepAliveTimeout`, which in Node is only 5 s. Before `defaults: "0.7"`, a value that the program has set stays.
+   * With `server` there is no default: this sets its `keepAliveTimeout`, which in Node is only 5 s.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: "65 min" });
    */
   readonly httpKeepAliveMs?: Time | undefined;
@@ -55,7 +55,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly admin?: string | undefined;
   /**
    * Whoever has it may see and change everything in the dashboard at `admin`: at least 16 characters. Without it, the dashboard is only for
-   * loopback. Default: MACEKEN_ADMIN_TOKEN, from `defaults: "0.9"` on.
+   * loopback. Default: MACEKEN_ADMIN_TOKEN.
    * @example await startNode({ app, name: "shop", data: "./data", admin: "0.0.0.0:9090", adminToken: process.env.ADMIN_TOKEN! });
    */
   readonly adminToken?: string | undefined;
@@ -97,7 +97,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly outboxQuotaBytes?: Bytes | undefined;
   /**
    * Memory for the keys that are awake. Beyond it, the least recently used keys sleep on disk, and waiting work may take half of it. Parts get equal
-   * shares. It is at least 1 MiB, and never exceeds about a third of the heap. The default is "256MB" if the app has `defaults` and keys that may
+   * shares. It is at least 1 MiB, and never exceeds about a third of the heap. The default is "256MB" if the app has keys that may
    * sleep. Otherwise awake keys take up to a quarter of the heap, and only the heap limits waiting work.
    * @example await startNode({ app, name: "shop", data: "./data", awakeMemoryBytes: "256MB" });
    */
@@ -127,7 +127,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly waitForDirectoryMs?: Time | undefined;
   /**
    * Before a stop or a take-over, the node starts no new effects, and serves on until each running one has ended or is this old. So a
-   * deployment repeats no shorter effect. Default "5 s", or 0 if the app's `defaults` are below "0.9".
+   * deployment repeats no shorter effect. Default "5 s".
    * @example await startNode({ app, name: "shop", data: "./data", effectGraceMs: "20 s" });
    */
   readonly effectGraceMs?: Time | undefined;
@@ -218,7 +218,7 @@ export interface ServerOptions {
   /**
    * A server of `node:http` or `node:https` that is not listening yet. The node makes it listen at `http`, in place of its own server, and closes it when it
    * stops. With `takeOver`, it gets the port and the connections of the old process, and no request fails. A server without `http` is ignored.
-   * Any other value, such as an Express app, is refused with MK_USAGE, or ignored if the app's `defaults` are below "0.7".
+   * Any other value, such as an Express app, is refused with MK_USAGE.
    *
    * Requests wait until `startNode` has returned and the server has a handler. Add your routes before the next `await`, attach the handler last, or use `serverReady`.
    */

@@ -1,6 +1,5 @@
 /** The names of a node's options, and the types of those that were added after the first release (service/foreign-options.ts). */
 import { isTemporalDuration } from "../../base/duration.ts";
-import { AppDefinition } from "../../service/app.ts";
 import {
   aNumber,
   aNumberOrDigits,
@@ -53,7 +52,5 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
 
 /** The options that a program has given, without its own settings. Errors: MK_USAGE, if the app refuses those. */
 export function screenNodeOptions<S>(options: GivenNodeOptions<S>): GivenNodeOptions<S> {
-  const app: unknown = options?.app;
-  const refuses = app instanceof AppDefinition && app.defaults.refusesUnknownOptions;
-  return screenOptions("the node", options, nodeOptionTypes, refuses && "MK_USAGE");
+  return screenOptions("the node", options, nodeOptionTypes, "MK_USAGE");
 }

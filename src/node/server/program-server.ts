@@ -10,7 +10,6 @@ import { maxTimerMs } from "../../base/duration.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, delay, setImmediate, setTimeout } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Defaults } from "../../service/defaults.ts";
 import { listenAtAll } from "../../transport/listen.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { waitUntil } from "../process/node-time.ts";
@@ -38,7 +37,6 @@ const drainPollMs = 10;
 
 export interface ServeOptions {
   readonly keepAliveMs: number | undefined;
-  readonly defaults: Pick<Defaults, "closesTypedStreams" | "overridesKeepAlive">;
   /** The option `serverReady`. */
   readonly ready: PromiseLike<unknown> | undefined;
   onNote(note: Note): void;
@@ -65,7 +63,6 @@ export class ProgramServer {
   #phase: "starting" | "serving" | "closing" = "starting";
   #isPaused = false;
   #isKeepAliveOver = false;
-  #closesTypedStreams = false;
   /** The connections that another process has passed on. */
   readonly #inherited = new WeakSet<SocketHandle>();
   #onReading = (): void => {};
@@ -132,9 +129,9 @@ export class ProgramServer {
 
   /** Lets requests in when the code after `await startNode(…)` has run, the program is ready, and the server has a handler. */
   async serveSoon(options: ServeOptions): Promise<void> {
-    const { ready, onNote } = options;
-    this.#closesTypedStreams = options.defaults.closesTypedStreams;
-    this.#setKeepAlive(options);
+    const { ready, keepAliveMs, onNote } = options;
+    // Node adds a second before it sets the timer.
+    if (keepAliveMs !== undefined) this.server.keepAliveTimeout = Math.min(keepAliveMs, maxTimerMs - 1_000);
     if (this.#phase !== "starting") return;
     let why = "`serverReady` has not resolved";
     const slow = setTimeout(() => onNote({ level: "warn", message: `requests wait, because ${why}` }), setupMs).unref();
@@ -145,21 +142,6 @@ export class ProgramServer {
     const checkSoon = (): void => void setImmediate(() => this.#checkHandlers());
     checkSoon();
     this.#on("newListener", checkSoon);
-  }
-
-  #setKeepAlive({ keepAliveMs, defaults, onNote }: ServeOptions): void {
-    if (keepAliveMs === undefined) return;
-    // Node adds a second before it sets the timer.
-    const wantedMs = Math.min(keepAliveMs, maxTimerMs - 1_000);
-    const presentMs = this.server.keepAliveTimeout;
-    const nodeDefaultMs = process.getBuiltinModule("node:http").createServer().keepAliveTimeout;
-    if (defaults.overridesKeepAlive || presentMs === nodeDefaultMs) this.server.keepAliveTimeout = wantedMs;
-    else if (presentMs !== wantedMs)
-      onNote({
-        level: "warn",
-        message: `\`httpKeepAliveMs\` does not apply to \`server\`, which keeps its own \`keepAliveTimeout\` of ${presentMs} ms`,
-        fields: { remedy: 'Give both the same value. From defaults: "0.7" on, the option wins.' },
-      });
   }
 
   #checkHandlers(): void {
@@ -308,7 +290,7 @@ export class ProgramServer {
   #isEventStream(response: ServerResponse | undefined): boolean {
     if (response?.req.method !== "GET" || response.writableEnded) return false;
     if (response.req.headers.accept === "text/event-stream") return true;
-    return this.#closesTypedStreams && /^content-type: *text\/event-stream/im.test(sentHeadOf(response));
+    return /^content-type: *text\/event-stream/im.test(sentHeadOf(response));
   }
 
   /** Makes the last answer of each connection say `Connection: close`, so that the client's next request goes to the other process. */

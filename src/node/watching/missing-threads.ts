@@ -58,14 +58,7 @@ function concerns(failure: ThreadFailure, directory: string | undefined): boolea
   return failure.directory === undefined || failure.directory === directory;
 }
 
-const preloadRemedy =
-  'Let the module do nothing unless `isMainThread` of node:worker_threads is true, or set defaults: "0.8" or later in the app.';
-
-function noteOf({ name, why, isIntended, isReplaced }: ThreadFailure): Note {
-  if (isReplaced === true) {
-    const message = `the ${name} thread has ended, and starts again without the modules that NODE_OPTIONS preloads: ${why}`;
-    return { level: "warn", message, fields: { remedy: preloadRemedy } };
-  }
+function noteOf({ name, why, isIntended }: ThreadFailure): Note {
   const message = `${consequences[name]}: the ${name} thread cannot run: ${why}`;
   if (isIntended === true) return { level: "info", message };
   return { level: "warn", ...(name === "archive" && { code: "MK_ARCHIVE_UNAVAILABLE" }), message, fields: { remedy } };

@@ -22,7 +22,7 @@ export interface NotePrinterOptions {
   readonly paint?: (level: Note["level"], text: string) => string;
   readonly now?: () => Date;
   /** Whether a line begins with a whole time in UTC, instead of the local time of day. */
-  readonly isDated?: () => boolean;
+  readonly isDated?: boolean;
   /** The number of the part that this process runs, if other parts share its output. */
   readonly part?: number | undefined;
 }
@@ -31,16 +31,9 @@ export interface NotePrinterOptions {
 const maxPendingBytes = 1024 * 1024;
 const maxValueLength = 500;
 
-let isStderrDated = false;
-
-/** From now on, the lines that this process prints to stderr begin with a whole time in UTC. */
-export function dateNotes(): void {
-  isStderrDated = true;
-}
-
 export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}): (note: Note) => void {
   const now = options.now ?? (() => new Date());
-  const time = (): string => (options.isDated?.() === true ? now().toISOString() : timeOfDay(now()));
+  const time = (): string => (options.isDated === true ? now().toISOString() : timeOfDay(now()));
   const format = (note: Note): string =>
     options.json === true ? jsonLine(note, now(), options.part) : textLine(note, time(), options.part, options.paint);
   let missed = 0;
@@ -154,7 +147,7 @@ function makePrinter(json: boolean, part: number | undefined): (note: Note) => v
   return notePrinter(stderr, {
     json,
     part,
-    isDated: () => isStderrDated,
+    isDated: true,
     ...(coloured ? { paint: (level, text) => styleText(colours[level], text) } : {}),
   });
 }

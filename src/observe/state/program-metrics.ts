@@ -4,8 +4,7 @@ import { keyOfName } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { MetricCounts, Metrics, MetricValue } from "../../service/metric-options.ts";
-import { parametersOf } from "../../service/parameters.ts";
+import type { MetricCounts, MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { type KeyView, maySleep } from "../../keys/view/key-view.ts";
@@ -48,9 +47,7 @@ export function programMetrics(
     isElsewhere = false;
     missesSleepers = false;
     try {
-      const value = app.defaults.passesSecondArguments
-        ? read(services, counts)
-        : readByParameters(read, services, counts);
+      const value = read(services, counts);
       if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
         throw new Error("it returned no number");
       if (isElsewhere && Number.isNaN(value)) return [];
@@ -68,30 +65,6 @@ export function programMetrics(
       if (missesSleepers) warnOfSleepers(name, read, onWarning);
     }
   });
-}
-
-/**
- * A second parameter with a default is the program's own, because releases before 0.5.0 passed no counts. One with a `?` may be its own
- * or the counts, and only the function can tell: if it does not use the counts, it runs again without them.
- */
-function readByParameters(metric: Metrics<object>[string], services: object, counts: MetricCounts): MetricValue {
-  const withoutCounts = metric as (services: object) => MetricValue;
-  if (metric.length < 2) return withoutCounts(services);
-  if (parametersOf(metric)[1]?.endsWith("?") !== true) return metric(services, counts);
-  let usesCounts = false;
-  const watched = new Proxy(counts, {
-    get(target, name): unknown {
-      usesCounts ||= Object.hasOwn(target, name);
-      return Reflect.get(target, name);
-    },
-  });
-  try {
-    const value = metric(services, watched);
-    if (usesCounts) return value;
-  } catch (error) {
-    if (usesCounts) throw error;
-  }
-  return withoutCounts(services);
 }
 
 /** The functions of which this process has warned. */

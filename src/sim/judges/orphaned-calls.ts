@@ -29,7 +29,7 @@ export class OrphanedCalls {
     for (const [pair, { lastId }] of this.#resets) {
       const [from, to] = pair.split(" ") as [string, string];
       const [caller, callee] = [from, to].map((name) => machines.get(name)?.kernel?.view);
-      if (caller?.options.app.defaults.keepsCalls !== true || callee === undefined) continue;
+      if (caller === undefined || callee === undefined) continue;
       // A resting caller has yet to learn that the callee has lost its disk.
       if (caller.channels.get(to)?.incarnation !== callee.incarnationTowards(from)) continue;
       const handled = callsWithOrigins(callee.state, from);

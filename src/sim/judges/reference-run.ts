@@ -212,7 +212,7 @@ class ReferenceNode {
 
   #mayReadAgain({ client, number }: Extract<Consumed, { kind: "call" }>): boolean {
     const { service, method } = this.#calls.get(client)![number - 1]!;
-    return !this.#app.defaults.storesReads && this.#executor.facts.onlyReads(service, method);
+    return this.#executor.facts.onlyReads(service, method);
   }
 
   #noteAnswer(key: string, { error }: Outcome<unknown>, now: number): void {
@@ -230,9 +230,8 @@ class ReferenceNode {
     const input =
       consumed.kind === "birth" || consumed.kind === "restart" ? undefined : this.#inputOf(consumed, clock.now);
     const random = (): number => this.#random();
-    const cryptoSeed = this.#app.defaults.simulatesCrypto ? random : undefined;
     try {
-      return runTrapped({ wallMs, random, cryptoSeed }, () => {
+      return runTrapped({ wallMs, random, cryptoSeed: random }, () => {
         if (input === undefined) return this.#firstTurn(turn);
         for (const name of turn.loaded) this.#restartKey(name);
         if (parked === undefined) return this.#executor.run(input, writer, clock, { mustRecord: true });

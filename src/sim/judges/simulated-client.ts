@@ -226,8 +226,7 @@ export class SimulatedClient {
 }
 
 /** Only a running node knows the class of a service without a kind, so any class counts. The reference run finds a write that has run twice. */
-function mayReadAgain({ defaults, kinds }: AppDefinition, { service, method }: EncodedCall): boolean {
-  if (defaults.storesReads) return false;
+function mayReadAgain({ kinds }: AppDefinition, { service, method }: EncodedCall): boolean {
   const kind = kinds.keyOf(service)?.kind;
   return (kind === undefined ? allClasses() : [kind]).some(({ type }) => entryOf(type, method)?.readOnly === true);
 }

@@ -333,7 +333,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const { chooseOwner } = this.#ports;
     const wallMs = (): number => clock.wallMs();
     // Shrinking sets choices to 0, and the count keeps UUIDs unique even then.
-    const cryptoSeed = app.defaults.simulatesCrypto ? (): number => ++timeline.cryptoCalls + draw() : undefined;
+    const cryptoSeed = (): number => ++timeline.cryptoCalls + draw();
     const tap = new KernelTap({ kernel: () => kernel, listener, wallMs, random: draw, cryptoSeed, chooseOwner });
     const kernel: Kernel = new Kernel({
       observer: tap,

@@ -192,7 +192,7 @@ function trappedDate(native: DateConstructor, undo: (() => void)[]): DateConstru
 }
 
 const cryptoRemedy =
-  'Tests and `maceken simulate` allow it in an app with defaults: "0.6". For `maceken check`, take IDs from a counter in a field, and secrets from an effect.';
+  "Tests and `maceken simulate` allow it. For `maceken check`, take IDs from a counter in a field, and secrets from an effect.";
 
 /** `trap`: the function that the handler has called. */
 function refusal(turn: TrappedTurn, what: string, trap: (...args: never[]) => unknown, remedy?: string): MaceKenError {

@@ -58,12 +58,6 @@ export class InputRuns implements AssertionWatcher {
     abortTurn(failure);
   }
 
-  /** Call it when the turn is undone, if the node goes on. */
-  tolerateFailedAssertion(): void {
-    this.failedAssertion = undefined;
-    this.runsAgain = false;
-  }
-
   /** Call it when a run has been undone. Only a run that `runAgain` has asked for comes the same way, and so keeps the log of calls. */
   prepareNextRun(hasUsedVolatiles: boolean): void {
     this.hasUsedVolatiles = hasUsedVolatiles;

@@ -8,12 +8,10 @@ import type { PendingSend } from "./pending-send.ts";
 import type { TimerState } from "../state/node-state.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { formatHandler } from "../../base/service-key.ts";
-import type { Defaults } from "../../service/defaults.ts";
 
 /** `Turn` is the class of the running turn. */
 export interface TurnKeys<Turn> {
   readonly kinds: Kinds;
-  readonly defaults: Defaults;
   readonly lists: TurnLists<Turn>;
   /** Whether the app has `parts: false`. */
   readonly isUndivided: boolean;

@@ -107,13 +107,3 @@ function changeFrequency({ position, to, last, now, next, oldDueAt }: Edit): Fir
   const dueAt = done === next ? nextTime(to, next) : next;
   return { dueAt, position: { timetable: to, slot: dueAt, hasFired } };
 }
-
-/** For an app without `movesSchedules`, whose new timer starts from now. Undefined if that does no harm. */
-export function warningOfEdit(old: TimerState, planned: Planned, now: number): string | undefined {
-  const { cron, name } = planned.timetable!;
-  if (cron === undefined) return undefined;
-  const { dueAt } = continueSchedule(old, planned, now);
-  if (dueAt === planned.dueAt) return undefined;
-  const harm = dueAt > planned.dueAt ? "may fire twice in one period" : "loses a firing";
-  return `the timer "${name}" is replaced and ${harm}, because its new schedule starts from now. It is next due at ${new Date(planned.dueAt).toISOString()}. With defaults: "0.7", an edited schedule neither doubles nor loses a firing`;
-}

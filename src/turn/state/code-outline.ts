@@ -24,9 +24,12 @@ type Table<T> = Readonly<Record<string, T>>;
 
 /**
  * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", under
- * "kinds CLASS", and under "defaults" and "histories" if the app has these. So a start writes only the entries that have changed.
+ * "kinds CLASS", and under "defaults", and under "histories" if the app has these. So a start writes only the entries that have changed.
  */
 type Outline = ReadonlyMap<string, string>;
+
+/** The stored mark of a run that tracks the open calls of peers. In 0.9.0, only an app with this value of `defaults` did. */
+const trackingMark = '"0.9"';
 
 /** What decides which values a history hides (turn/history/history-rules.ts). The lists have the names of parameters. */
 export interface HistoryOutline {
@@ -80,7 +83,7 @@ function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
   for (const [name, run] of Object.entries(app.effects)) if (isYielding(run)) outline.set(`yields ${name}`, "true");
   for (const { name, info } of classes)
     if (info?.kinds !== undefined) outline.set(`kinds ${name}`, JSON.stringify(info.kinds));
-  if (app.defaults.version !== undefined) outline.set("defaults", JSON.stringify(app.defaults.version));
+  outline.set("defaults", trackingMark);
   if (app.kinds.hasHistories) outline.set("histories", JSON.stringify(describeHistories(services, app)));
   knownOutlines.set(app, { key, outline });
   return outline;
@@ -158,8 +161,9 @@ export class LastOutline {
     return this.#read<Table<ValueKind>>(`kinds ${className}`)?.[field];
   }
 
-  defaults(): string | undefined {
-    return this.#read<string>("defaults");
+  /** Whether the last run has kept the table of the open calls of peers up to date. */
+  get hasTrackedOpenCalls(): boolean {
+    return this.#outline?.get("defaults") === trackingMark;
   }
 
   #read<T>(key: string): T | undefined {

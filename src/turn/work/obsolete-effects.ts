@@ -1,6 +1,6 @@
 /**
  * Aborts effects for which nobody waits any more, because the call was cancelled or has timed out. That frees their concurrency
- * slots. In an app without `defaults`, a plain function goes on, because a program may rely on it.
+ * slots.
  */
 import { type DurablePromise, settle } from "../../async/durable-promise.ts";
 import { leftPromises } from "../../async/left-promises.ts";
@@ -8,14 +8,12 @@ import { noteHandled } from "../../async/rejections.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
 import { interestIn } from "../../async/wanted-outcomes.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { isCancellable } from "../../service/effect.ts";
-import type { AppDefinition } from "../../service/app.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { cancellationOfCallee } from "../state/cancellations.ts";
 import { type EffectState, type NodeState, ReplyState } from "../state/node-state.ts";
 
 /** To be called at the end of a turn, when no function is ready to go on. */
-export function endObsoleteEffects(turn: ActiveTurn, app: AppDefinition): void {
+export function endObsoleteEffects(turn: ActiveTurn): void {
   const promises = new Set(leftPromises());
   // The loop also visits the promises that it adds.
   for (const promise of promises) {
@@ -24,16 +22,16 @@ export function endObsoleteEffects(turn: ActiveTurn, app: AppDefinition): void {
     for (const child of childrenOf(source)) if (child !== null) promises.add(child);
     if (!(source instanceof ReplyState)) continue;
     if (source.reader !== undefined) source.reader.return();
-    else if (source.what.startsWith("outside ")) end(turn, app, promise, source.call);
+    else if (source.what.startsWith("outside ")) end(turn, promise, source.call);
   }
 }
 
-function end(turn: ActiveTurn, app: AppDefinition, promise: DurablePromise, call: number): void {
+function end(turn: ActiveTurn, promise: DurablePromise, call: number): void {
   const { state, outputs } = turn;
   // An effect of this turn is not in the table yet.
   const unstarted = turn.sends.effects.find((each) => each.state.call === call);
   const effect = unstarted?.state ?? effectOfCall(state, call);
-  if (effect === undefined || !isCancellable(app.defaults, app.effects[effect.name])) return;
+  if (effect === undefined) return;
   if (unstarted === undefined) {
     state.effects.delete(effect.key);
     state.calls.delete(call);

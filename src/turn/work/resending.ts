@@ -71,7 +71,7 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   const earlier = unrunMessageOf(promise, error);
   if (earlier === undefined) return false;
   // This node cannot know whether an operator has dropped the letter that the callee has kept.
-  if ((error as MaceKenError).code === "MK_PARKED" && !turn.host.defaults.resendsParkedCalls) return false;
+  if ((error as MaceKenError).code === "MK_PARKED") return false;
   const isDue = (limit: DurablePromise): boolean =>
     limit instanceof Deadline && limit.timer!.dueAt <= now && state.timers.has(limit.timer!.id);
   const interest = interestIn(promise, isDue);

@@ -4,7 +4,6 @@
  */
 import { app, Service, startNode, type Messages } from "maceken";
 import { nodeInternals } from "../../lib/bundled-internals.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 const effects = { label: ([n]: [n: number]) => `label ${n}` };
 
@@ -54,7 +53,7 @@ const { data, steps } = JSON.parse(process.argv[2]!) as {
   readonly steps: number;
 };
 const node = await startNode({
-  app: app({ version: 1, defaults: newestDefaults })
+  app: app({ version: 1 })
     .service("thirty", () => new Thirty())
     .outside(effects),
   name: "n",

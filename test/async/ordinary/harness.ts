@@ -1,5 +1,4 @@
 /** Runs the body of a handler in a node, and says what the compiler warns of it. */
-import { newestDefaults } from "../../lib/defaults.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { TestWorld } from "../../lib/test-world.ts";
 
@@ -23,7 +22,7 @@ class Shop extends Service {
   ${members}
   async run() {${body}}
 }
-exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).outside({ echo: effect(async (_, ...all) => all) });`;
+exports.default = app({ version: 1 }).service("shop", () => new Shop()).outside({ echo: effect(async (_, ...all) => all) });`;
 }
 
 export interface Result {

@@ -5,7 +5,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { compare, Tally } from "./compare.ts";
 import { drawFairProgram, drawProgram, type Program, type Script, type Step, type StepKind } from "./programs.ts";
 
@@ -30,7 +29,7 @@ const step = (kind: StepKind, ms = 0, inner?: Script): Step => ({ kind, ms, to: 
 
 async function tallyOf(...scripts: Script[]): Promise<Tally> {
   const clients = scripts.map((each) => ({ to: "a/it" as const, script: each }));
-  const program: Program = { services: ["a/it"], isKeyed: false, defaults: newestDefaults, notices: "not", clients };
+  const program: Program = { services: ["a/it"], isKeyed: false, notices: "not", clients };
   const tally = new Tally();
   await compare(program, 1, { ...effort, mostStates: Infinity }, tally);
   return tally;

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { always, call, check, world, type WorldOptions } from "#maceken/check/check.js";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 const [second, day] = [1_000, 86_400_000];
 const effects = { pay: effect(async () => {}) };
@@ -102,7 +101,7 @@ const cases: readonly (readonly [string, Timers, Omit<WorldOptions, "nodes">, vi
 for (const [title, timers, options, violated] of cases)
   test(`${title}: both find ${violated === undefined ? "nothing" : "it"}`, async () => {
     const appWith = (own: Timers) =>
-      app({ version: 1, defaults: newestDefaults })
+      app({ version: 1 })
         .service("desk", () => new Desk(own))
         .outside(effects);
     const definition = world({ nodes: { a: appWith(timers), ...(timers.pings && { b: appWith({}) }) }, ...options });

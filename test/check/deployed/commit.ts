@@ -6,7 +6,6 @@ import { Deployment } from "#maceken/check/deploy/deployment.js";
 import { findRaces, type RaceSearch } from "#maceken/check/generate/find-races.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { writeFiles } from "../../lib/consumer-project.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
 
 /** By path. A file that is null is deleted. */
@@ -26,7 +25,7 @@ export class Bank extends Service {
   reserve() {}
   ${members}
 }
-export default app({ version: 1, defaults: "${newestDefaults}", ${options} }).service("bank", () => new Bank());`;
+export default app({ version: 1, ${options} }).service("bank", () => new Bank());`;
 
 export const shop = (
   members: string,
@@ -41,7 +40,7 @@ export class Order extends ${base} {
   ${members.includes("cancel()") ? "" : "cancel() {}"}
   ${members}
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}", ${options} }).keyed("orders/:id", Order)${chain};`;
+export default app({ version: ${version}, ${options} }).keyed("orders/:id", Order)${chain};`;
 
 export const world = ({
   field = "status",

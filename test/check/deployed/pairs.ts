@@ -1,5 +1,4 @@
 /** Draws two versions of a shop and its bank. Each version is right by itself, and the second differs in a few choices. */
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 
 const choices = {
@@ -88,10 +87,7 @@ class Order extends Service {
 }`;
   const options = `version: ${converts ? 2 : 1}, failure: "${holds ? "hold" : "answer"}"`;
   return {
-    shop: [
-      shop,
-      `app({ defaults: "${newestDefaults}", ${options} }).keyed("orders/:id", Order).outside({ mail: effect(async () => {}) })`,
-    ],
-    bank: [bank, `app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank())`],
+    shop: [shop, `app({ ${options} }).keyed("orders/:id", Order).outside({ mail: effect(async () => {}) })`],
+    bank: [bank, `app({ version: 1 }).service("bank", () => new Bank())`],
   };
 }

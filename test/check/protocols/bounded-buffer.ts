@@ -4,7 +4,6 @@
  */
 import { always, world } from "#maceken/check/check.js";
 import { app, Service, type Messages } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Monitor extends Service {
   static readonly messages: Messages<Monitor> = {};
@@ -41,10 +40,7 @@ class Monitor extends Service {
 export function boundedBuffer(producers: number, consumers: number, places: number) {
   return world({
     nodes: {
-      a: app({ version: 1, defaults: newestDefaults }).service(
-        "monitor",
-        () => new Monitor(producers, consumers, places),
-      ),
+      a: app({ version: 1 }).service("monitor", () => new Monitor(producers, consumers, places)),
     },
     properties: [always("somebody can go on", (view) => view.service<Monitor>("a/monitor")!.waits.includes(false))],
   });

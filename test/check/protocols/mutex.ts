@@ -4,7 +4,6 @@
  */
 import { always, world } from "#maceken/check/check.js";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 export interface Mistakes {
   /** Equal times are not decided by the number of the process. */
@@ -73,10 +72,7 @@ export function mutex(processes: number, maxClock: number, mistakes: Mistakes = 
     nodes: Object.fromEntries(
       Array.from({ length: processes }, (_, at) => [
         `p${at}`,
-        app({ version: 1, defaults: newestDefaults }).service(
-          "process",
-          () => new Process(at, processes, { ...mistakes }),
-        ),
+        app({ version: 1 }).service("process", () => new Process(at, processes, { ...mistakes })),
       ]),
     ),
     properties: [

@@ -1,7 +1,6 @@
 /** One decision by Paxos (Lamport 1998), as in `Paxos` of the public TLA+ examples, with mistakes that people make when they write it. */
 import { always, sometimes, world, type WorldView } from "#maceken/check/check.js";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 export interface Mistakes {
   readonly quorum?: number;
@@ -74,19 +73,10 @@ export function paxos(mistakes: Mistakes = {}) {
   return world({
     nodes: {
       ...Object.fromEntries(
-        names.map((name) => [
-          name,
-          app({ version: 1, defaults: newestDefaults }).service("acceptor", () => new Acceptor({ ...mistakes })),
-        ]),
+        names.map((name) => [name, app({ version: 1 }).service("acceptor", () => new Acceptor({ ...mistakes }))]),
       ),
-      one: app({ version: 1, defaults: newestDefaults }).service(
-        "proposer",
-        () => new Proposer(1, [...acceptors], { ...mistakes }),
-      ),
-      two: app({ version: 1, defaults: newestDefaults }).service(
-        "proposer",
-        () => new Proposer(2, [...acceptors], { ...mistakes }),
-      ),
+      one: app({ version: 1 }).service("proposer", () => new Proposer(1, [...acceptors], { ...mistakes })),
+      two: app({ version: 1 }).service("proposer", () => new Proposer(2, [...acceptors], { ...mistakes })),
     },
     properties: [
       always("at most one value is chosen", (view) => chosen(view).size < 2),

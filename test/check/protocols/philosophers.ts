@@ -1,7 +1,6 @@
 /** Dijkstra's dining philosophers: each needs both forks beside it. If all take the left one first, they wait for ever. */
 import { call, world } from "#maceken/check/check.js";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Fork extends Service {
   static readonly messages: Messages<Fork> = {
@@ -33,7 +32,7 @@ class Philosopher extends Service {
 export function philosophers(count: number, { isOneLeftHanded }: { readonly isOneLeftHanded: boolean }) {
   const seats = [...Array(count).keys()];
   const fork = (at: number): Ref<Fork> => ref<Fork>(`n${at % count}/fork`) as Ref<Fork>;
-  const place = app({ version: 1, defaults: newestDefaults })
+  const place = app({ version: 1 })
     .service("fork", () => new Fork())
     .service("philosopher", () => new Philosopher());
   return world({

@@ -4,7 +4,6 @@
  */
 import { app, Service, type Messages } from "#maceken/index.js";
 import { always, world } from "#maceken/check/check.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 type Wish = readonly [kind: "read" | "write", actor: number];
 
@@ -49,7 +48,7 @@ class Room extends Service {
 /** `isHasty`: a writer does not wait for the readers. */
 export function readersWriters(actors: number, { isHasty = false } = {}) {
   return world({
-    nodes: { house: app({ version: 1, defaults: newestDefaults }).service("room", () => new Room(actors, isHasty)) },
+    nodes: { house: app({ version: 1 }).service("room", () => new Room(actors, isHasty)) },
     properties: [
       always("a writer is alone", (view) => {
         const { readers, writers } = view.service<Room>("house/room")!;

@@ -1,7 +1,6 @@
 /** Chang and Roberts (1979): the least number that goes round a ring elects its node. Any subset of the nodes may begin. */
 import { always, leadsTo, world, type WorldView } from "#maceken/check/check.js";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Member extends Service {
   static readonly messages: Messages<Member> = { hear: true };
@@ -44,10 +43,7 @@ export function ringElection({ passesAll = false } = {}) {
     nodes: Object.fromEntries(
       ids.map((id, at) => [
         `n${at}`,
-        app({ version: 1, defaults: newestDefaults }).service(
-          "member",
-          () => new Member(id, `n${(at + 1) % ids.length}`, passesAll),
-        ),
+        app({ version: 1 }).service("member", () => new Member(id, `n${(at + 1) % ids.length}`, passesAll)),
       ]),
     ),
     properties: [

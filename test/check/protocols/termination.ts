@@ -4,7 +4,6 @@
  */
 import { always, sometimes, world, type WorldView } from "#maceken/check/check.js";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Worker extends Service {
   static readonly messages: Messages<Worker> = { work: true, pass: true };
@@ -74,10 +73,7 @@ export function termination(count: number, work: number, rule: "EWD 840" | "EWD 
     nodes: Object.fromEntries(
       Array.from({ length: count }, (_, at) => [
         `w${at}`,
-        app({ version: 1, defaults: newestDefaults }).service(
-          "worker",
-          () => new Worker(at, count, work, rule === "EWD 998"),
-        ),
+        app({ version: 1 }).service("worker", () => new Worker(at, count, work, rule === "EWD 998")),
       ]),
     ),
     properties: [

@@ -3,7 +3,6 @@
  * offers. Everything that `begin` starts waits for `release`, or for effects that do not end before `world.isOpen`.
  */
 import { app, type Deferred, type Messages, type Outcome, persistent, ref, type Reply, Service } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 persistent(URL, { encode: String, decode: (text: string) => new URL(text) });
 
@@ -237,7 +236,7 @@ export class Account extends Service<typeof effects> {
 }
 
 export const accountsApp = (version = 1) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .keyed((key) => new Account(key))
     .outside(effects);
 

@@ -1,6 +1,5 @@
 /** A service that calls other nodes and is called by them, and writes down what has happened. Uses only what version 0.1.0 offers. */
 import { app, type Deferred, type Messages, type Outcome, ref, Service } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 export type Remote = Record<string, (...args: unknown[]) => string>;
 export const remote = (address: string) => ref<Remote>(address as `${string}/${string}`);
@@ -57,4 +56,4 @@ export class Desk extends Service {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults }).service("desk", () => new Desk());
+export default app({ version: 1 }).service("desk", () => new Desk());

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { app, partOf, startNode } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { appOf, Counter, script, Scripted } from "../../lib/services.ts";
 import { until } from "../../lib/until.ts";
 import { keys, lookAtAll, Site } from "./restoring.ts";
@@ -42,7 +41,7 @@ test("shared objects are copied with a warning, and shared work is refused", asy
   for (const what of ["object", "event"] as const) {
     let common: object | undefined;
     const keep = script((self) => void (self.kept = common ??= what === "object" ? { count: 0 } : self.turn.event()));
-    const sharing = app({ version: 1, defaults: newestDefaults }).keyed(() => new Scripted());
+    const sharing = app({ version: 1 }).keyed(() => new Scripted());
     await using node = await startNode({ app: sharing, name: "sharing", data: site.at(what), onNote() {} });
     for (const key of keys) await node.client(key).run(keep);
   }

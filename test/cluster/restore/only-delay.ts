@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import type { TestContext } from "node:test";
 import { app, finalCall, type Messages, partOf, type Reply, startNode } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { until } from "../../lib/until.ts";
@@ -52,11 +51,9 @@ class KeyedDesk extends Desk {
   }
 }
 
-export const keyedDesks = app({ version: 1, defaults: newestDefaults }).keyed(
-  () => new KeyedDesk(),
-) as unknown as ReturnType<typeof accountsApp>;
+export const keyedDesks = app({ version: 1 }).keyed(() => new KeyedDesk()) as unknown as ReturnType<typeof accountsApp>;
 
-export const sleepingDesks = app({ version: 1, defaults: newestDefaults }).keyed(() => new KeyedDesk(), {
+export const sleepingDesks = app({ version: 1 }).keyed(() => new KeyedDesk(), {
   sleep: true,
 }) as unknown as typeof keyedDesks;
 

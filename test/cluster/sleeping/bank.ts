@@ -1,6 +1,5 @@
 /** A bank whose accounts sleep with timers, lists and calls of every kind. It runs in the test's process, and as a program of its own. */
 import { app, type Deferred, list, type Messages, type Outcome, persistent, ref, type Reply, Service } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 persistent(URLSearchParams, { encode: String, decode: (text) => new URLSearchParams(text) });
 
@@ -174,7 +173,7 @@ function accountOf(id: string) {
 }
 
 export const bank = (version = 1) =>
-  app({ version, defaults: newestDefaults })
+  app({ version })
     .service("reports", () => new Reports())
     .keyed("branches/:branch", Branch)
     .keyed("branches/:branch/accounts/:id", Account, { needsOwner: false });

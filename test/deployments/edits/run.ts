@@ -1,6 +1,6 @@
 /** Suspends a drawn method at each of its awaits, deploys a drawn commit, and compares what the call does with the judge. */
 import assert from "node:assert/strict";
-import { hasDefaults, newestDefaults, type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
+import { hasDefaults, type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { VersionedNode } from "../../keys/sleep/versions.ts";
 import { drawWorkflow, flagCount } from "./draw.ts";
@@ -142,7 +142,7 @@ function runTrial(commit: Commit, trial: Trial): Outcome {
   advance(trial.stepsBeforeTakeBack);
   if (outcome === "continued" && judged.waitsAt !== undefined && deploy(before, true)) outcome = "taken back";
   // Before "0.7", a step that has moved and changed gets only a warning. Today's rule must then keep the call right.
-  if (hasWarned && !hasDefaults(trial.defaults, "0.7")) return runTrial(commit, { ...trial, defaults: newestDefaults });
+  if (hasWarned && !hasDefaults(trial.defaults, "0.7")) return runTrial(commit, { ...trial });
   advance(Infinity);
   const log = node.call("a", "show");
   assert.deepEqual(log, judged.log, `${outcome} with\n  ${log.join(", ")}\ninstead of\n  ${judged.log.join(", ")}`);

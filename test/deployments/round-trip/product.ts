@@ -1,6 +1,5 @@
 /** The files of two releases of a product. The second moves the monthly bill, grants each account a credit, and edits the payment. */
 import { readFileSync } from "node:fs";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 /** Version 2 bills some accounts this much earlier, and the others this much later. */
 export const moveMs = 8_000;
@@ -54,7 +53,7 @@ class Account extends Service {
   }
 }
 
-export default app({ version: ${version}, defaults: "${newestDefaults}" }).keyed("accounts/:id", Account).outside({ book }).http({ basePath: "/api" });
+export default app({ version: ${version} }).keyed("accounts/:id", Account).outside({ book }).http({ basePath: "/api" });
 `;
 
 const server = `import { createHash } from "node:crypto";

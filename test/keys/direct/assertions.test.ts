@@ -120,7 +120,7 @@ test("a guard that changes its answer is the program's mistake, and no failed as
     }
     pass() {}
   }
-  const node = new KernelOnFiles(app({ version: 1, defaults: newestDefaults }).service("gate", () => new Gate()));
+  const node = new KernelOnFiles(app({ version: 1 }).service("gate", () => new Gate()));
   const outcome = node.ask("gate.pass");
   node.call("gate.touch");
   node.pass(60_000);

@@ -12,7 +12,6 @@ import {
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { z } from "zod";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 export const effects = { mail: effect(async (_, _text: string) => {}) };
 
@@ -138,7 +137,7 @@ export class Desk extends Service {
 }
 
 export const boxes = (options: Partial<AppOptions> = {}, sleep = true) =>
-  app({ version: 1, defaults: newestDefaults, ...options })
+  app({ version: 1, ...options })
     .keyed("orgs/:org", Org, { sleep })
     .keyed("orgs/:org/items/:id", Item, { sleep, needsOwner: true })
     .service("desk", () => new Desk())

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { Desk } from "../../cli/desk-app.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { until } from "../../lib/until.ts";
 
 const desk = new Desk();
@@ -43,7 +42,7 @@ class Office extends Service {
   static readonly messages = { ranking: { readOnly: true } };
   ranking() { return Member.lists.everywhere().page().rows; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}", ${options} })
+export default app({ version: 1, ${options} })
   .keyed("clubs/:club", Club)
   .keyed("clubs/:club/members/:id", Member)
   .service("office", () => new Office());`;
@@ -160,7 +159,7 @@ class Account extends Service {
   open() {}
   add(amount: number) { if ((this.balance += amount) < 0) throw new Rejection("too little money"); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("banks/:bank", Bank).keyed("banks/:bank/accounts/:number", Account).outside(effects);`;
+export default app({ version: 1 }).keyed("banks/:bank", Bank).keyed("banks/:bank/accounts/:number", Account).outside(effects);`;
 
 test("`check` without a world passes existing keys to a transfer", async () => {
   desk.write("racy.ts", bankApp('await this.turn.outside("notify"); this.fees--;'));
@@ -184,7 +183,7 @@ class Order extends Service {
   async wait() { await Promise.all([this.turn.sleep("1 d"), this.turn.event()]); }
   note(text: string) { this.text = text; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order, { needsOwner: false });`,
+export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order, { needsOwner: false });`,
 );
 
 test("the log shows the changes of a callee that wakes in the call, and not its earlier work", async () => {

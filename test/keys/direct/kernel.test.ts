@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { app, direct, list, type Messages, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { listFigures } from "#maceken/observe/state/key-figures.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const seen = { runs: 0 };
@@ -51,7 +50,7 @@ const unique = list((user: User) => ({ group: [user.name.slice(0, 10)], row: nul
 
 function siteOf(version: number, byName = plain) {
   User.lists = { byName };
-  return app({ version, defaults: newestDefaults, parts: false })
+  return app({ version, parts: false })
     .keyed("users/:id", User)
     .service("site", () => new Site());
 }

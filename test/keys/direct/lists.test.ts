@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, direct, list, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import fc from "../../lib/fast-check.ts";
 import { type Box, codeOf, Item, item, startBoxes } from "./boxes.ts";
 
@@ -97,7 +96,7 @@ class Site extends Service {
 }
 
 async function startSite(sleep = true) {
-  const made = app({ version: 1, defaults: newestDefaults, parts: false })
+  const made = app({ version: 1, parts: false })
     .keyed("posts/:id", Post, { sleep })
     .service("site", () => new Site());
   const system = await startSystem({ n: made });
@@ -183,8 +182,8 @@ test("a global unique list needs `parts: false`", () => {
       super();
     }
   }
-  assert.throws(() => app({ version: 1, defaults: newestDefaults }).keyed("users/:id", User), {
+  assert.throws(() => app({ version: 1 }).keyed("users/:id", User), {
     code: "MK_APP_INVALID",
   });
-  assert.throws(() => app({ version: 1, defaults: newestDefaults, parts: 2 as never }), { code: "MK_APP_INVALID" });
+  assert.throws(() => app({ version: 1, parts: 2 as never }), { code: "MK_APP_INVALID" });
 });

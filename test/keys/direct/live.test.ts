@@ -10,7 +10,6 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { dataFolder, listened, run, shows } from "../../browser/live-harness.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Post extends Service {
   static readonly messages: Messages<Post> = { set: { creates: true }, remove: true, show: { readOnly: true } };
@@ -56,7 +55,7 @@ class Site extends Service {
   }
 }
 
-const blog = app({ version: 1, defaults: newestDefaults, parts: false })
+const blog = app({ version: 1, parts: false })
   .keyed("posts/:id", Post)
   .service("site", () => new Site());
 
@@ -138,7 +137,7 @@ class Wallet extends Service {
 }
 
 test("each read of a standby sees volatile fields on which `restarted()` has run once", async () => {
-  const wallets = app({ version: 1, defaults: newestDefaults }).keyed("wallets/:id", Wallet, { sleep: false });
+  const wallets = app({ version: 1 }).keyed("wallets/:id", Wallet, { sleep: false });
   const data = dataFolder();
   const { node } = await run(wallets, data);
   const ids = ["quiet", "storing"];

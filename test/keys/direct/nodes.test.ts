@@ -8,7 +8,6 @@ import { app, direct, type Messages, ref, Rejection, Service } from "#maceken/in
 import { nodeInternals } from "#maceken/node/node.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { started } from "../../lib/started-node.ts";
 import { type Box, boxes, codeOf, Item, item, numberOf, owner } from "./boxes.ts";
 
@@ -95,8 +94,8 @@ test("a turn that runs again gets a peer's arguments and answers as they were se
     }
   }
   await using system = await startSystem({
-    cells: app({ version: 1, defaults: newestDefaults }).keyed("cells/:id", Cell),
-    source: app({ version: 1, defaults: newestDefaults }).service("source", () => new Source()),
+    cells: app({ version: 1 }).keyed("cells/:id", Cell),
+    source: app({ version: 1 }).service("source", () => new Source()),
   });
   assert.deepEqual(await system.client("source/source").begin(), [2, 4, "NO"]);
 });

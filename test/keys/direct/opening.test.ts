@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, direct, finalCall, list, type Messages, ref, Rejection, Service, volatile } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { codeOf } from "./boxes.ts";
 import { appOf as appOfText } from "../sleep/versions.ts";
@@ -81,7 +80,7 @@ class Gate extends Service {
 }
 
 const appOf = (version: number) =>
-  (app({ version, defaults: newestDefaults, parts: false }) as any)
+  (app({ version, parts: false }) as any)
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: true })
     .keyed("cached/:id", Cached)

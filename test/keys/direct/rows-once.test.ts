@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, direct, list, type Messages, Rejection, Service } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 let runs = 0;
@@ -48,9 +47,7 @@ class Board extends Service {
   }
 }
 
-const boards = app({ version: 1, defaults: newestDefaults })
-  .keyed("boards/:board", Board)
-  .keyed("boards/:board/cards/:id", Card);
+const boards = app({ version: 1 }).keyed("boards/:board", Board).keyed("boards/:board/cards/:id", Card);
 
 for (const isAsleep of [false, true]) {
   const start = (code: typeof inList) => {

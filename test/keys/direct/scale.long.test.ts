@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, direct, list, type Messages, Rejection, Service } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 class Task extends Service {
@@ -76,7 +75,7 @@ class Org extends Service {
   }
 }
 
-const tasks = app({ version: 1, defaults: newestDefaults }).keyed("orgs/:org", Org).keyed("orgs/:org/tasks/:id", Task);
+const tasks = app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/tasks/:id", Task);
 
 function microsecondsPerCall(step: string, count: number, fails: boolean, isAsleep: boolean): number {
   let sleeps = isAsleep;

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { after, before, describe, mock, test } from "node:test";
 import { app, direct, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { letBusyKeysSleep } from "../sleep/watched-kernels.ts";
 import { type Box, codeOf, Item, item, numberOf, owner, startBoxes } from "./boxes.ts";
 
@@ -158,7 +157,7 @@ describe("named services and upgrades", () => {
     }
   }
   const hallOf = (version: number) =>
-    app({ version, defaults: newestDefaults, parts: false })
+    app({ version, parts: false })
       .keyed("gates/:id", Gate)
       .service("hall", () => new Hall())
       .http({ status: ({ code }) => (code === "MK_GUARDED" ? 403 : 404) });

@@ -70,7 +70,7 @@ const audit = call<Audit>("n/audit");
 const banks = world({
   nodes: {
     n: {
-      app: app({ version: 1, defaults: newestDefaults })
+      app: app({ version: 1 })
         .keyed("banks/:bank", Bank)
         .keyed("banks/:bank/accounts/:id", Account)
         .service("audit", () => new Audit()),

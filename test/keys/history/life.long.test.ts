@@ -6,7 +6,6 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { nodeInternals } from "#maceken/node/node.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Folder } from "../../lib/harness.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { until } from "../../lib/until.ts";
@@ -154,7 +153,7 @@ for (const sleeps of [false, true])
           set() { this.isSet = true; }
           show() {}
         }
-        exports.default = app({ version: ${version}, defaults: "${newestDefaults}", missingMethods: "dead-letters" })
+        exports.default = app({ version: ${version}, missingMethods: "dead-letters" })
           .keyed("orders/:id", Order, { history: "1 d" });
       `);
     const first = await openShop(appOf(1));

@@ -9,7 +9,6 @@ import { app, direct, effect, type KindOptions, ref, Rejection, Service } from "
 import { HistoryRules } from "#maceken/turn/history/history-rules.js";
 import { isHidden } from "#maceken/turn/history/history-secrets.js";
 import { historyOutlineOf } from "#maceken/turn/state/code-outline.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Folder } from "../../lib/harness.ts";
 import { started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
@@ -118,7 +117,7 @@ class Account extends Service<typeof effects> {
 
 const shopWith = (options: object = {}) => {
   const history = { keep: "30 d", ...options } as KindOptions["history"];
-  return app({ version: 1, defaults: newestDefaults, parts: false })
+  return app({ version: 1, parts: false })
     .service("vault", () => new Vault())
     .keyed("accounts/:id", Account, { history })
     .outside(effects);
@@ -265,7 +264,7 @@ test("a secret is not stored in a history", async () => {
 
 test("calls to the login's services are hidden", () => {
   class Accounts extends Logins {}
-  const withLogin: any = app({ version: 1, defaults: newestDefaults })
+  const withLogin: any = app({ version: 1 })
     .keyed("logins/:realm", Accounts)
     .keyed("logins/:realm/rows/:id", LoginRow)
     .keyed("accounts/:id", Account, { history: "1 d" });

@@ -1,7 +1,6 @@
 /** An app whose orders keep histories, and the means to read those. */
 import { app, direct, effect, type KindOptions, ref, Rejection, Service } from "#maceken/index.js";
 import type { HistoryEntry, KeyHistory } from "#maceken/observe/state/history.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { type StartOptions, started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
 
@@ -160,7 +159,7 @@ export class Invoice extends Service {
 }
 
 export function shopWith(history: KindOptions["history"], version = 1) {
-  return app({ version, defaults: newestDefaults, failure: "hold" })
+  return app({ version, failure: "hold" })
     .keyed("orders/:id", Order, { history })
     .keyed("orders/:id/lines/:line", Line, { history })
     .keyed("invoices/:id", Invoice, { history })

@@ -7,7 +7,6 @@ import { describe, test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, effect, type Messages, Service, volatile } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const effects = {
@@ -67,7 +66,7 @@ class Job extends Service<typeof effects> {
   enter() {}
 }
 
-const jobs = app({ version: 1, defaults: newestDefaults }).keyed("jobs/:id", Job).outside(effects);
+const jobs = app({ version: 1 }).keyed("jobs/:id", Job).outside(effects);
 const nameOf = (id: string | number): string => nameOfPath(["jobs", String(id)]);
 const isAwake = (node: KernelOnFiles, id: string | number): boolean => node.kernel.state.keyed!.has(nameOf(id));
 const limits = { awakeBytes: 400_000 };

@@ -9,7 +9,6 @@ import { app, direct, list, type Messages, Rejection, Service, volatile } from "
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
 import { enoughMemory, type MemoryGauge } from "#maceken/kernel/contract/kernel-options.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 type Code = (key: any) => unknown;
@@ -57,7 +56,7 @@ class Gate extends Session {
 }
 class Pinned extends Plain {}
 
-const shop = (app({ version: 1, defaults: newestDefaults, parts: false }) as any)
+const shop = (app({ version: 1, parts: false }) as any)
   .keyed("items/:id", Item)
   .keyed("sessions/:id", Session)
   .keyed("gates/:id", Gate)

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { app, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 class Counter extends Service {
@@ -23,7 +22,7 @@ class Counter extends Service {
   }
 }
 
-const counters = app({ version: 1, defaults: newestDefaults }).keyed("counters/:id", Counter);
+const counters = app({ version: 1 }).keyed("counters/:id", Counter);
 const keyCount = 12;
 
 /** Throws if a counter differs from its model. */

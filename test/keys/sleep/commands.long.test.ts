@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { callControl } from "#maceken/node/operators/control-socket.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { call, Folder, type Started } from "../../lib/harness.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { moduleText } from "../../lib/module-text.ts";
@@ -220,7 +219,7 @@ test("the log shows the erasure of a sleeping key with timers and calls", async 
         void this.ask();
       }
     }
-    export default app({ version: 1, defaults: "${newestDefaults}" })
+    export default app({ version: 1 })
       .service("gate", () => new Gate())
       .keyed("orgs/:org", Org)
       .keyed("orgs/:org/items/:id", Item, { needsOwner: false });`,

@@ -11,7 +11,6 @@ import { pointerAt } from "#maceken/log/sorted/file-cursor.js";
 import { pointerBytes } from "#maceken/log/sorted/file-format.js";
 import { SequentialFile } from "#maceken/log/sorted/sequential-file.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { directory } from "../../log/sorted-harness.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
@@ -59,7 +58,7 @@ class Bell extends Service {
   }
 }
 
-const alarms = app({ version: 1, defaults: newestDefaults })
+const alarms = app({ version: 1 })
   .service("bell", () => new Bell())
   .keyed("owners/:owner", Owner)
   .keyed("owners/:owner/alarms/:id", Alarm, { needsOwner: false });

@@ -2,7 +2,6 @@
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Bounds, type List, list, type Messages, Service } from "#maceken/index.js";
 import { sleeperTag } from "#maceken/turn/sorted/sleeper-format.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles, type KernelSetting } from "../../lib/kernel-on-files.ts";
 
 export type Order = null | boolean | number | string;
@@ -107,7 +106,7 @@ export function depot(version: number, edition: Edition = {}) {
   if (upgraded !== undefined)
     Object.defineProperty(Item.prototype, "upgraded", { value: upgraded, configurable: true });
   readsAtUpgrade = edition.readsAtUpgrade === true;
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("reports", () => new Reports())
     .keyed("owners/:owner", Owner)
     .keyed("owners/:owner/items/:id", Item, { needsOwner: false });

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const probeMs = 250;
@@ -51,7 +50,7 @@ const sentBy = (node: KernelOnFiles): string => node.tries.map(({ args }) => arg
 
 /** The keys a and b sleep, each with a timer or with an effect that is paused. */
 function start(method: "set" | "send", fair = false): KernelOnFiles {
-  const jobs = app({ version: 1, defaults: newestDefaults, fair })
+  const jobs = app({ version: 1, fair })
     .service("bell", () => new Bell())
     .keyed("jobs/:id", Job)
     .outside(effects);

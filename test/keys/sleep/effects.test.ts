@@ -15,7 +15,6 @@ import type { NodeReader, NodeWriter } from "#maceken/node/operators/command-row
 import { commandTable } from "#maceken/node/operators/command-table.js";
 import { operateOnEffects } from "#maceken/node/operators/effect-commands.js";
 import { KeyView } from "#maceken/keys/view/key-view.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const effectsWith = (options: EffectOptions) => ({ charge: effect(async (_, id: string) => id, options) });
@@ -59,7 +58,7 @@ class Plan extends Service<ReturnType<typeof effectsWith>> {
 }
 
 const shopOf = (effects: ReturnType<typeof effectsWith>) =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/plans/:id", Plan, { needsOwner: false })
     .outside(effects);

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 class Owner extends Service {
@@ -30,11 +29,11 @@ class Note extends Service {
 
 class Draft extends Note {}
 
-const owners = app({ version: 1, defaults: newestDefaults }).keyed("owners/:owner", Owner);
+const owners = app({ version: 1 }).keyed("owners/:owner", Owner);
 const notesFirst = owners
   .keyed("owners/:owner/notes/:id", Note, { needsOwner: false })
   .keyed("owners/:owner/drafts/:id", Draft, { needsOwner: false });
-const draftsFirst = app({ version: 2, defaults: newestDefaults })
+const draftsFirst = app({ version: 2 })
   .keyed("owners/:owner", Owner)
   .keyed("owners/:owner/drafts/:id", Draft, { needsOwner: false })
   .keyed("owners/:owner/notes/:id", Note, { needsOwner: false });

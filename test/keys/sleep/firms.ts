@@ -29,7 +29,7 @@ const base = `const { app, direct, list, Service } = require("maceken");
     decide() { return this.first(); }
     lowest(group) { return Bill.lists.plain(group).page({ limit: 1 }).rows; }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;
+  exports.default = app({ version: 1 }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;
 
 export type Edit = readonly [from: string, to: string];
 

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, list, type MaceKenError, type Messages, peer, Service } from "#maceken/index.js";
 import { countSleepers } from "#maceken/keys/sleep/sleeper-work.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { churn } from "./churn.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
@@ -53,7 +52,7 @@ class Item extends Box {
   }
 }
 
-const store = app({ version: 1, defaults: newestDefaults })
+const store = app({ version: 1 })
   .service("desk", () => new Box("desk"))
   .keyed("boxes/:id", Box)
   .keyed("boxes/:id/items/:item", Item, { needsOwner: false });
@@ -160,7 +159,7 @@ describe("a slow disk", () => {
       static readonly lists = { all: list((book: Book) => ({ group: [], row: book.id })) };
     }
     const shelves = (version: number) =>
-      app({ version, defaults: newestDefaults })
+      app({ version })
         .service("desk", () => new Box("desk"))
         .keyed("boxes/:id", Shelf)
         .keyed("boxes/:id/items/:item", Book);

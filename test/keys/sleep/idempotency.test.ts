@@ -7,7 +7,6 @@ import { describe, test } from "node:test";
 import { touch } from "#maceken/heap/changes/barrier.js";
 import { app, type Deferred, type MaceKenError, type Messages, Rejection, Service } from "#maceken/index.js";
 import { countIdempotencyKeys, IdempotencyShare } from "#maceken/turn/sorted/idempotency-counts.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { pathOf } from "../../log/sorted-harness.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "../../lib/kernel-on-files.ts";
 
@@ -77,8 +76,8 @@ class Order extends Till {
 }
 
 const hour = 3_600_000;
-const plainApp = app({ version: 1, defaults: newestDefaults }).service("till", () => new Till());
-const shopApp = app({ version: 1, defaults: newestDefaults })
+const plainApp = app({ version: 1 }).service("till", () => new Till());
+const shopApp = app({ version: 1 })
   .service("till", () => new Till())
   .keyed("shops/:shop", Shop)
   .keyed("shops/:shop/orders/:id", Order);
@@ -163,7 +162,7 @@ describe("moving", () => {
     assert.deepEqual(addAll(node, 22).slice(19), [20, "MK_KEYS_FULL", "MK_KEYS_FULL"]);
     assert.deepEqual([node.kernel.state.minFormat, node.fileNumbers], [undefined, []]);
     node.restart(
-      app({ version: 2, defaults: newestDefaults })
+      app({ version: 2 })
         .service("till", () => new Till())
         .keyed("shops/:shop", Shop),
     );
@@ -227,7 +226,7 @@ describe("requests without an answer", () => {
   });
 
   test("the keys of held calls, and of calls that wait in a named service, stay in the heap", () => {
-    const holding = app({ version: 1, defaults: newestDefaults, failure: "hold" }).service("till", () => new Till());
+    const holding = app({ version: 1, failure: "hold" }).service("till", () => new Till());
     const node = new KernelOnFiles(holding.keyed("shops/:shop", Shop), atEveryChance);
     assert.equal(node.call("till.fail", [], { key: "held" }), "MK_HELD_BACK");
     node.call("till.wait", [], { key: "waits" });
@@ -385,7 +384,7 @@ describe("erasure", () => {
   test("a key without a kind that has more answers than one turn erases, also in files of their own", () => {
     const limits = { keyMemoryBytes: 400 * 512, answerMemoryBytes: 500 };
     const node = new KernelOnFiles(
-      app({ version: 1, defaults: newestDefaults }).keyed(() => new Till()),
+      app({ version: 1 }).keyed(() => new Till()),
       { limits, audit: "off" },
     );
     node.call("ann.echo", ["x".repeat(1_000)], { key: "long" });

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Service, type Timer } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { watchKernels } from "./watched-kernels.ts";
 
 class Page extends Service {
@@ -34,7 +33,7 @@ class Page extends Service {
   }
 }
 
-const wiki = app({ version: 1, defaults: newestDefaults }).keyed("pages/:id", Page);
+const wiki = app({ version: 1 }).keyed("pages/:id", Page);
 
 test("waking and restarting leave no events in the index of replies, and an event still resumes its waiter", async (t) => {
   const kernels = watchKernels(t);
@@ -53,7 +52,7 @@ test("waking and restarting leave no events in the index of replies, and an even
 test("cancelled timers leave the queue long before they are due, and the last one fires once", async (t) => {
   const kernels = watchKernels(t);
   await using system = await startSystem({
-    wiki: app({ version: 1, defaults: newestDefaults }).keyed("pages/:id", Page, { sleep: false }),
+    wiki: app({ version: 1 }).keyed("pages/:id", Page, { sleep: false }),
   });
   const page = system.client("wiki/pages")("home");
   for (let i = 0; i < 20; i++) await page.remind();

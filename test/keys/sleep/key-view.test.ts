@@ -9,7 +9,6 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, list, type Messages, Service } from "#maceken/index.js";
 import type { KernelView } from "#maceken/kernel/kernel-view.js";
 import { firstKeys, type KeyView, type NameQuery, type RowQuery } from "#maceken/keys/view/key-view.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const dayMs = 86_400_000;
@@ -42,9 +41,7 @@ class Task extends Service {
   }
 }
 
-const planner = app({ version: 1, defaults: newestDefaults })
-  .keyed("teams/:team", Team)
-  .keyed("teams/:team/tasks/:id", Task);
+const planner = app({ version: 1 }).keyed("teams/:team", Team).keyed("teams/:team/tasks/:id", Task);
 
 const team = (name: string): string => nameOfPath(["teams", name]);
 const task = (owner: string, id: number): string => nameOfPath(["teams", owner, "tasks", `${id}`]);
@@ -75,8 +72,7 @@ function nodeWith(placement: Placement): KernelOnFiles {
 const readers: Readonly<Record<string, (node: KernelOnFiles) => KernelView>> = {
   "the running kernel": (node) => node.kernel,
   "a standby": (node) => node.load(planner, (loader) => assert.ok(loader.show())),
-  "a kernel without the app": (node) =>
-    node.load(app({ version: 1, defaults: newestDefaults }), (loader) => loader.finishForInspection()),
+  "a kernel without the app": (node) => node.load(app({ version: 1 }), (loader) => loader.finishForInspection()),
 };
 
 const scan: Scan = async (items, visit) => {

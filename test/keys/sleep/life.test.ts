@@ -16,7 +16,6 @@ import {
   volatile,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { watchKernels } from "./watched-kernels.ts";
 
 persistent(URL, { encode: (url) => url.href, decode: (href) => new URL(href) });
@@ -196,7 +195,7 @@ class Child extends Thing {
 
 class Awake extends Thing {}
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("journal", () => new Journal())
   .keyed("things/:id", Thing)
   .keyed("things/:id/children/:child", Child, { needsOwner: false })

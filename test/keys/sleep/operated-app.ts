@@ -1,6 +1,5 @@
 /** For the tests of operators' commands: orders that can sleep with every kind of waiting work, and notes of `keyed(make)`. */
 import { app, type Deferred, list, type Messages, ref, Service } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 /** Sleeping keys cannot share a buffer. */
 const tariff = new ArrayBuffer(8);
@@ -128,7 +127,7 @@ export class Note extends Service {
 }
 
 export function shopOfVersion(version: number) {
-  return app({ version, defaults: newestDefaults })
+  return app({ version })
     .service("gate", () => new Gate())
     .keyed("orders/:id", Order)
     .keyed(() => new Note(), { sleep: true });

@@ -8,7 +8,6 @@ import { app, type Bounds, type List, list, type Messages, Service } from "#mace
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { ScannedRows } from "#maceken/lists/rebuild/computed-rows.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import fc from "../../lib/fast-check.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import {
@@ -293,7 +292,7 @@ class Carts extends Service {
 
 test("a new list has the sleepers of a kind with `wasUnnamed`, whichever form their names have", () => {
   const shop = (version: number): unknown =>
-    app({ version, defaults: newestDefaults })
+    app({ version })
       .service("reports", () => new Carts())
       .keyed("carts/:customer", Cart, { wasUnnamed: true, sleep: true });
   const node = new KernelOnFiles(shop(1), { sleepsNow: () => true });

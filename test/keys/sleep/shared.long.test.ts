@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Deferred, type Messages, partOf, ref, Service, startNode } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { until } from "../../lib/until.ts";
 import { keys, Site } from "../../cluster/restore/restoring.ts";
 
@@ -59,7 +58,7 @@ class Ride extends Service {
   }
 }
 
-const taxi = app({ version: 1, defaults: newestDefaults })
+const taxi = app({ version: 1 })
   .service("gate", () => new Gate())
   .keyed("rides/:id", Ride);
 

@@ -8,7 +8,6 @@ import { type TestContext, test } from "node:test";
 import { z } from "zod";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { watchKernels } from "./watched-kernels.ts";
 
 const { DateTime, Duration } = createRequire(import.meta.url)("luxon");
@@ -95,7 +94,7 @@ class Holder extends Service {
 async function start(t: TestContext) {
   const kernels = watchKernels(t);
   const system = await startSystem({
-    shop: app({ version: 1, defaults: newestDefaults }).keyed("holders/:id", Holder),
+    shop: app({ version: 1 }).keyed("holders/:id", Holder),
   });
   t.after(() => system.stop());
   const holder = system.client("shop/holders");

@@ -5,7 +5,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { call, Folder, type Started, runArgs } from "../../lib/harness.ts";
 import { until } from "../../lib/until.ts";
 
@@ -39,7 +38,7 @@ export class Shop extends Service {
     return [this.placed, this.held, this.held[0] === frozen, [...bytes], times, money.parts, ++reports[0]];
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).service("shop", () => new Shop());
+export default app({ version: 1 }).keyed("orders/:id", Order).service("shop", () => new Shop());
 `;
 
 const heapOf = (mebibytes: number) => ({ NODE_OPTIONS: `--max-old-space-size=${mebibytes} --max-semi-space-size=16` });

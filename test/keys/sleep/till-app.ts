@@ -1,6 +1,5 @@
 /** An app whose keys never sleep, so only its idempotency keys move into sorted files. */
 import { app, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Till extends Service {
   static readonly messages: Messages<Till> = { add: true, leave: true };
@@ -13,4 +12,4 @@ class Till extends Service {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults }).keyed(() => new Till());
+export default app({ version: 1 }).keyed(() => new Till());

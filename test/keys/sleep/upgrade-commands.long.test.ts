@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { call, Folder, type Started } from "../../lib/harness.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { until } from "../../lib/until.ts";
@@ -29,7 +28,7 @@ export class Order extends Service {
   get() { return [this.result, this.items[0].cents]; }
   ${order}
 }
-export default app({ version: ${version}, defaults: "${newestDefaults}", ${options} }).keyed("orders/:id", Order);`;
+export default app({ version: ${version}, ${options} }).keyed("orders/:id", Order);`;
 }
 
 const converts = `upgraded() { for (const item of this.items) item.cents *= 100; this.notes.set("a", 2); }`;
@@ -151,7 +150,7 @@ export class Order extends Service {
     for await (const rows of Line.lists.all().pages({ limit: 1 })) await (this.id === "1" ? this.paid : this.turn.sleep("1 d"));
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).keyed("orders/:id/lines/:line", Line, { needsOwner: false });`;
+export default app({ version: 1 }).keyed("orders/:id", Order).keyed("orders/:id/lines/:line", Line, { needsOwner: false });`;
   const first = "all: list(() => ({ order: 1, row: 1 }))";
   for (const sleeps of [false, true]) {
     const data = `held-${sleeps}`;

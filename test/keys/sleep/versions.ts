@@ -6,7 +6,6 @@ import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { TurnWatch } from "#maceken/turn/contract/turn-ports.js";
 import { parseConsent } from "#maceken/executor/start/repeated-upgrade.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting } from "../../lib/kernel-on-files.ts";
 
@@ -50,7 +49,7 @@ export function appOf(given: string | Version): ReturnType<typeof programVersion
       }
     }
     class Order extends Base { ${order} }
-    exports.default = app({ version: ${version}, defaults: "${newestDefaults}", ${options} })${declares};`,
+    exports.default = app({ version: ${version}, ${options} })${declares};`,
     compiled,
   );
 }

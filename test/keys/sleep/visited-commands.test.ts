@@ -8,7 +8,6 @@ import { test } from "node:test";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Folder } from "../../lib/harness.ts";
 import { cartsApp, keptData } from "../../fixtures/formats/write-buffer-app.ts";
 import { unpackData } from "../../fixtures/releases.ts";
@@ -54,7 +53,7 @@ test("the log shows the birth of a key that has never been in the heap, and its 
       this.text = title.repeat(1_500);
     }
   }
-  const book = app({ version: 1, defaults: newestDefaults }).keyed("pages/:id", Page);
+  const book = app({ version: 1 }).keyed("pages/:id", Page);
   const node: any = await startNode({
     app: book,
     name: "a",

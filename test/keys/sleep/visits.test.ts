@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, direct, list, type Messages, Rejection, Service, type Timer } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const seen = { runs: 0, rings: 0 };
@@ -58,7 +57,7 @@ class Note extends Service {
   }
 }
 
-const notes = app({ version: 1, defaults: newestDefaults, parts: false }).keyed("notes/:id", Note);
+const notes = app({ version: 1, parts: false }).keyed("notes/:id", Note);
 
 function start(count: number, { hasTimers = false, limits = {} as Partial<KernelLimits> } = {}) {
   const control = { sleeps: false };
@@ -246,7 +245,7 @@ test("an owner that erases itself also erases a sleeper that has just refused it
       this.turn.erase();
     }
   }
-  const orgs = app({ version: 1, defaults: newestDefaults }).keyed("orgs/:org", Org).keyed("orgs/:org/items/:id", Item);
+  const orgs = app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/items/:id", Item);
   const node = new KernelOnFiles(orgs, { sleepsNow: () => true });
   for (const method of ["open", "close"]) node.call(`orgs.--a.${method}`);
   assert.deepEqual(node.kernel.keys.count(), { awake: 0, asleep: 0 });

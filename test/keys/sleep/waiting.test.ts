@@ -20,7 +20,6 @@ import {
   watch,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { watchKernels } from "./watched-kernels.ts";
 
 const effects = { works: effect(async () => 1), fails: effect(async () => 1, { tries: 1 }) };
@@ -220,7 +219,7 @@ class Actor extends Service<typeof effects> {
 }
 
 const shopOf = (sleep: boolean) =>
-  app({ version: 1, defaults: newestDefaults })
+  app({ version: 1 })
     .service("desk", () => new Desk())
     .keyed("actors/:id", Actor, { sleep })
     .keyed("actors/:id/items/:item", Item, { sleep })
@@ -231,7 +230,7 @@ async function playAll(t: TestContext, sleep: boolean) {
   const kernels = watchKernels(t);
   const fakes = { works: () => 1, fails: () => Promise.reject(new Error("down")) };
   await using system = await startSystem(
-    { shop: shopOf(sleep), other: app({ version: 1, defaults: newestDefaults }).service("desk", () => new Desk()) },
+    { shop: shopOf(sleep), other: app({ version: 1 }).service("desk", () => new Desk()) },
     { parts: { shop: 2 }, effects: { shop: fakes }, now: new Date(0) },
   );
   const actor = system.client("shop/actors");

@@ -8,7 +8,6 @@ import { app } from "maceken";
 import { check, violationInWords } from "maceken/check";
 import { call, eventuallyAlways, simulate, world, type SimulateOptions, type WorldView } from "maceken/sim";
 import { HyParView, meshOf, Plumtree } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { areTree, gossipWorld, isConnected, members, type GossipWorldOptions } from "./gossip-world.ts";
 import { Listener } from "./listener.ts";
 
@@ -78,7 +77,7 @@ interface Gossip {
 async function gossip({ nodes, broadcasts, joining = 0, more = () => true }: Gossip, options: SimulateOptions) {
   const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
   const founders = meshOf(names.slice(0, nodes - joining));
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service("members", () => new HyParView({ founders, periodMs: 5_000, goneAfterMs: 10_000 }))
     .service("tree", ({ members }) => new Plumtree({ membership: members, announceMs: 1_000 }))
     .service("listener", ({ tree }) => new Listener(tree));

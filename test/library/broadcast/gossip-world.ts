@@ -2,7 +2,6 @@
 import { app } from "maceken";
 import { always, call, eventuallyAlways, world, type WorldView } from "maceken/check";
 import { HyParView, meshOf, Plumtree } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Listener } from "./listener.ts";
 
 export interface GossipWorldOptions {
@@ -34,7 +33,7 @@ export function gossipWorld({
 }: GossipWorldOptions) {
   const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
   const mesh = meshOf(names.slice(0, founders));
-  const gossip = app({ version: 1, defaults: newestDefaults })
+  const gossip = app({ version: 1 })
     .service("members", () => new HyParView({ founders: mesh, active, periodMs: Infinity }))
     .service("tree", ({ members }) => new Plumtree({ membership: members, ...plumtree }))
     .service("listener", ({ tree }) => new Listener(tree));

@@ -7,11 +7,10 @@ import { test } from "node:test";
 import { app } from "maceken";
 import { DatabaseMessages, type StoredMessage } from "#maceken/library/database/database-messages.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelWorld } from "../../lib/kernel-world/world.ts";
 import { Recorder } from "../../lib/services.ts";
 
-const ledgerApp = app({ version: 1, defaults: newestDefaults })
+const ledgerApp = app({ version: 1 })
   .service("ledger", () => new Recorder())
   .service("database", () => new DatabaseMessages())
   .outside({ readMessages: async () => [] }) as unknown as AppDefinition;
@@ -62,7 +61,7 @@ test("a row may name a service of another node, and any key", () => {
     args: [at],
   }));
   world.perform = (_, [, sent]) => ((sent as string[]).length > 0 ? undefined : { ok: true, value: rows });
-  const keyed = app({ version: 1, defaults: newestDefaults }).keyed(() => new Recorder()) as unknown as AppDefinition;
+  const keyed = app({ version: 1 }).keyed(() => new Recorder()) as unknown as AppDefinition;
   const { kernel } = world.add("b", { app: keyed, dials: [] });
   world.add("a", { app: ledgerApp, dials: ["b"] });
   assert.ok(world.run(30_000));

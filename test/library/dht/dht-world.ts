@@ -2,7 +2,6 @@
 import { app } from "maceken";
 import { always, call, world, type ClientCall } from "maceken/check";
 import { Dht } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { ToldOverlay } from "./told-overlay.ts";
 import { Witness } from "./witness.ts";
 
@@ -20,7 +19,7 @@ export interface DhtWorldOptions {
 }
 
 export function dhtWorld({ nodes, founders, told, writes, reads, replicas, leaseMs = 60_000 }: DhtWorldOptions) {
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service("overlay", () => new ToldOverlay([...founders]))
     .service(
       "dht",
@@ -38,7 +37,7 @@ export function dhtWorld({ nodes, founders, told, writes, reads, replicas, lease
   return world({
     nodes: {
       ...Object.fromEntries([...nodes].map((name) => [name, node])),
-      witness: app({ version: 1, defaults: newestDefaults }).service("witness", () => new Witness()),
+      witness: app({ version: 1 }).service("witness", () => new Witness()),
     },
     clients,
     properties: [

@@ -8,7 +8,6 @@ import { check, violationInWords } from "maceken/check";
 import { app } from "maceken";
 import { call, linearizable, simulate, world, type SimulateOptions } from "maceken/sim";
 import { Chord, Dht, foundersOf, type HashTable } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { dhtWorld, type DhtWorldOptions } from "./dht-world.ts";
 import { tableWorld, type MakeOverlay, type TableWorldOptions } from "./table-world.ts";
 
@@ -124,7 +123,7 @@ for (const [name, make] of Object.entries(overlays)) {
 
 test("clients that write and read the same keys at once are answered as by one Map, whatever crashes", async () => {
   const names = ["a", "b", "c", "d", "e"];
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service("overlay", () => new Chord({ founders: foundersOf(names) }))
     .service("table", ({ overlay }) => new Dht(overlay, { partitions: 4 }));
   const calls = (client: number) =>
@@ -157,7 +156,7 @@ test("clients that write and read the same keys at once are answered as by one M
 test("nodes that take each other for the owner, because two neighbours have lost their data, do not pass a request on for ever", async () => {
   const names = Array.from({ length: 8 }, (_, at) => `n${at}`);
   const founders = foundersOf(names);
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service("overlay", () => new Chord({ founders }))
     .service("store", ({ overlay }) => new Dht(overlay, { partitions: 16 }));
   const at = (place: number) => call<Dht>(`${names[place % names.length]!}/store`);

@@ -13,7 +13,6 @@ import {
   type Overlay,
   type OverlayApi,
 } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 export interface TableWorldOptions {
   readonly nodes: number;
@@ -46,7 +45,7 @@ export function tableWorld(make: MakeOverlay, options: TableWorldOptions): World
   const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
   const staying = nodes - departing;
   const founders = foundersOf(names.slice(joining));
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service("overlay", () => make(founders))
     .service("dht", ({ overlay }) => new Dht(overlay, dht));
   const steps = Array.from({ length: clients }, (_, client) => stepsOf(client, callsEach));

@@ -2,7 +2,6 @@
 import { app } from "maceken";
 import { always, eventuallyAlways, world, type Property, type WorldDefinition, type WorldView } from "maceken/sim";
 import { Swim, type MemberNews, type SwimOptions } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Witness } from "./witness.ts";
 
 /** Counts what comes, as a measure of the load. */
@@ -58,7 +57,7 @@ export class Load {
 }
 
 /** A node with nothing but SWIM, for searches: what a witness keeps would make every state another one. */
-export const alone = (make: () => Swim) => app({ version: 1, defaults: newestDefaults }).service("swim", make);
+export const alone = (make: () => Swim) => app({ version: 1 }).service("swim", make);
 export const witnessed = (make: () => Swim) => alone(make).service("witness", ({ swim }) => new Witness(swim));
 
 /** All know each other from the beginning. */

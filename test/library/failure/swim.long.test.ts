@@ -16,7 +16,6 @@ import {
   type WorldOptions,
 } from "maceken/sim";
 import { Chord, foundersOf, Swim, type MemberNews, type SwimApi } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Relay } from "../../lib/services.ts";
 import { TestWorld } from "../../lib/test-world.ts";
 import {
@@ -127,7 +126,7 @@ test("the load of a node is the same in any group: one ping in a period, which t
 test("a ring of Chord that takes nobody for gone closes after a departure, because the detector says so", async () => {
   const names = namesOf(6);
   const founders = foundersOf(names);
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service("swim", () => new Swim({ known: names, periodMs: 1_000, goneAfterMs: 5_000 }))
     .service("overlay", ({ swim }) => {
       const overlay = new Chord({
@@ -163,7 +162,7 @@ test("a node to which there is no room to send anything is away like any other",
   const test = new TestWorld();
   const ann = test.node(
     "ann",
-    app({ version: 1, defaults: newestDefaults })
+    app({ version: 1 })
       .service("swim", () => new Swim({ known: pair, periodMs: 1_000, goneAfterMs: 3_000 }))
       .service("relay", () => new Relay()),
     ["ben"],
@@ -189,15 +188,12 @@ test("who is suspected again and again has answered each time", () => {
   const test = new TestWorld();
   const ann = test.node(
     "ann",
-    app({ version: 1, defaults: newestDefaults }).service(
-      "swim",
-      () => new Swim({ known: trio, periodMs: 1_000, goneAfterMs: 4_000 }),
-    ),
+    app({ version: 1 }).service("swim", () => new Swim({ known: trio, periodMs: 1_000, goneAfterMs: 4_000 })),
     ["ben", "cem"],
   );
   const cem = test.node(
     "cem",
-    app({ version: 1, defaults: newestDefaults }).service("swim", () => new Gossip()),
+    app({ version: 1 }).service("swim", () => new Gossip()),
     ["ann"],
   );
   const swim = ann.service<Swim>("swim");

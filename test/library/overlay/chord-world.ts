@@ -4,7 +4,6 @@ import { always, call, eventuallyAlways, world, type Property, type WorldView } 
 import { Chord, foundersOf, keyOf } from "maceken/services";
 import type { Chord as ExampleChord } from "../../../examples/chord/chord.ts";
 import { Ring } from "../../../examples/chord/ring-properties.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 const options = { successors: 2, fingerMs: Infinity, goneAfterMs: Infinity };
 
@@ -69,10 +68,7 @@ export function chordWorld({ nodes, founders, joins = [], departures = [] }: Cho
     nodes: Object.fromEntries(
       names.map((name) => [
         name,
-        app({ version: 1, defaults: newestDefaults }).service(
-          "chord",
-          () => new LeavingChord({ founders: founding, ...options }),
-        ),
+        app({ version: 1 }).service("chord", () => new LeavingChord({ founders: founding, ...options })),
       ]),
     ),
     clients: Object.fromEntries([

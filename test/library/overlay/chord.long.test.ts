@@ -8,7 +8,6 @@ import { app } from "maceken";
 import { check, violationInWords } from "maceken/check";
 import { call, eventuallyAlways, simulate, world, type WorldView } from "maceken/sim";
 import { Chord, foundersOf, keyOf, type Founders } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { chordWorld } from "./chord-world.ts";
 import { Finder, type Answer } from "./finder.ts";
 import { chordKind, ringWorld, summary } from "./ring-world.ts";
@@ -65,7 +64,7 @@ test("nodes that join while everything crashes find their places, and each key i
     nodes: Object.fromEntries(
       all.map((name) => [
         name,
-        app({ version: 1, defaults: newestDefaults })
+        app({ version: 1 })
           .service("chord", () => new Chord(options))
           .service("finder", ({ chord }) => new Finder(chord)),
       ]),

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, startNode } from "maceken";
 import { clockwise, keyOf, LeafSet, nearestOf, type Place } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import fc from "../../lib/fast-check.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
 import { script, Scripted } from "../../lib/services.ts";
@@ -47,10 +46,7 @@ const members = script(({ kept }) => kept.members.map(({ ref: { address } }: Pla
 const data = scratchDirectory("leaf-set");
 
 test("the library's classes are known to the heap", async () => {
-  const holder = app({ version: 1, defaults: newestDefaults }).service(
-    "holder",
-    () => new Scripted(new LeafSet(place("own"), 2)),
-  );
+  const holder = app({ version: 1 }).service("holder", () => new Scripted(new LeafSet(place("own"), 2)));
   for (const [name, names] of [
     ["a", ["a/overlay"]],
     ["b", ["a/overlay", "b/overlay"]],

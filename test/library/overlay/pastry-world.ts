@@ -14,7 +14,6 @@ import {
   type OverlayApi,
   type PastryOptions,
 } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { ringNames } from "./chord-world.ts";
 import { Finder, type Answer } from "./finder.ts";
 import { script, Scripted } from "../../lib/services.ts";
@@ -131,7 +130,7 @@ export function pastryWorld({
     nodes: Object.fromEntries(
       names.map((name) => [
         name,
-        app({ version: 1, defaults: newestDefaults })
+        app({ version: 1 })
           .service("overlay", () => make({ founders: founding, ...options }))
           .service("verdicts", ({ overlay }) => new Scripted(overlay))
           .service("finder", ({ overlay }) => new Finder(overlay)),

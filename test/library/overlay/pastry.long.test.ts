@@ -17,7 +17,6 @@ import {
   type PastryOptions,
   type Place,
 } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { NarrowPastry, pastryWorld, wrongLeaves } from "./pastry-world.ts";
 import { pastryKind, ringWorld, summary } from "./ring-world.ts";
 
@@ -150,7 +149,7 @@ async function simulateRing(make: (options: PastryOptions) => Pastry, options: S
     nodes: Object.fromEntries(
       names.map((name) => [
         name,
-        app({ version: 1, defaults: newestDefaults }).service("overlay", () =>
+        app({ version: 1 }).service("overlay", () =>
           make({ founders, side, periodMs: 1_000, tableMs: 4_000, goneAfterMs: 3_000 }),
         ),
       ]),

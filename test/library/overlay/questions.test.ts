@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref } from "maceken";
 import { Chord, foundersOf } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { TestWorld, type TestNode } from "../../lib/test-world.ts";
 import { script, Scripted } from "../../lib/services.ts";
 
@@ -27,7 +26,7 @@ const names = ["a", "b", "c"];
 function ring(goneAfterMs: number) {
   const world = new TestWorld();
   const founders = foundersOf(names);
-  const node = app({ version: 1, defaults: newestDefaults })
+  const node = app({ version: 1 })
     .service(
       "overlay",
       () => new Chord({ founders, successors: 2, periodMs: 1_000, fingerMs: Number.POSITIVE_INFINITY, goneAfterMs }),

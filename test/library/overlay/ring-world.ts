@@ -24,7 +24,6 @@ import {
   type OverlayApi,
   type PastryOptions,
 } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Finder, type Answer } from "./finder.ts";
 
 export interface OverlayKind {
@@ -138,7 +137,7 @@ export function ringWorld(
     nodes: Object.fromEntries(
       names.map((name) => [
         name,
-        app({ version: 1, defaults: newestDefaults })
+        app({ version: 1 })
           .service("overlay", () => kind.make(founding))
           .service("finder", ({ overlay }) => new Finder(overlay)),
       ]),

@@ -2,7 +2,6 @@
 import { app, ref } from "maceken";
 import { always, call, world, type ClientCall, type Property, type WorldView } from "maceken/check";
 import { TwoPhaseCommit, type TwoPhaseCommitApi } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { script, Scripted } from "../../lib/services.ts";
 import { Verdicts } from "../tree/verdicts.ts";
 import { Accounts, type Change } from "./accounts.ts";
@@ -58,7 +57,7 @@ export function commitWorld(options: CommitWorldOptions) {
     nodes: Object.fromEntries(
       Object.entries(accounts).map(([node, own]) => [
         node,
-        app({ version: 1, defaults: newestDefaults })
+        app({ version: 1 })
           .service("verdicts", () => new Verdicts())
           .service("transactions", ({ verdicts }) => new TwoPhaseCommit({ decideWithinMs, detector: verdicts }))
           .service("accounts", ({ transactions }) => new Accounts(transactions, own, { locking })),
@@ -104,13 +103,13 @@ const transactionsAt = (node: string) => ref<TwoPhaseCommitApi>(`${node}/transac
 /** A coordinator that is lost in the middle; the others learn it at any time. `decides`: an operator does, at the first node, when nothing else happens. */
 export function lostWorld(asked: readonly string[], committed: readonly string[], decides?: "committed" | "aborted") {
   const nodes = ["n1", "n2", "n3"];
-  const member = app({ version: 1, defaults: newestDefaults })
+  const member = app({ version: 1 })
     .service("verdicts", () => new Verdicts())
     .service("transactions", ({ verdicts }) => new TwoPhaseCommit({ detector: verdicts }))
     .service("accounts", ({ transactions }) => new Accounts(transactions, { a: 1 }));
   return world({
     nodes: {
-      lost: app({ version: 1, defaults: newestDefaults }).service("transactions", () => new Scripted(0)),
+      lost: app({ version: 1 }).service("transactions", () => new Scripted(0)),
       ...Object.fromEntries(nodes.map((node) => [node, member])),
     },
     clients: {

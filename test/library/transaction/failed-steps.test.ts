@@ -8,7 +8,6 @@ import { app, ref, Rejection, Service, type Address, type Messages, type Reply, 
 import { always, call, check, world } from "maceken/check";
 import { callTo, Sagas } from "maceken/services";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 function bug(): never {
   throw new TypeError("a bug");
@@ -184,12 +183,12 @@ class Shop extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults })
+const shop = app({ version: 1 })
   .service("sagas", () => new Sagas({ giveUpAfterMs: Infinity }))
   .service("shop", ({ sagas }) => new Shop(sagas))
   .service("bank", () => new Bank());
-const bank = app({ version: 1, defaults: newestDefaults }).service("bank", () => new Bank());
-const banks = app({ version: 1, defaults: newestDefaults }).keyed(() => new Bank());
+const bank = app({ version: 1 }).service("bank", () => new Bank());
+const banks = app({ version: 1 }).keyed(() => new Bank());
 
 const places = {
   "on another node": { to: "bank/bank" },

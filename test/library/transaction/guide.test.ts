@@ -6,7 +6,6 @@ import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, type Messages } from "maceken";
 import { call, eventuallyAlways, simulate, world } from "maceken/sim";
 import { writeFiles } from "../../lib/consumer-project.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { modules, readDocument } from "../../lib/markdown.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
 
@@ -67,8 +66,7 @@ class Bookings extends Service {
 
 test("a tour is undone when one refuses", async () => {
   const { default: agency } = (await load("tour.ts")) as { default: App };
-  const bookings = (isFull: boolean) =>
-    app({ version: 1, defaults: newestDefaults }).service("bookings", () => new Bookings(isFull));
+  const bookings = (isFull: boolean) => app({ version: 1 }).service("bookings", () => new Bookings(isFull));
   const at = call<Agency>("agency/agency");
   await holds(
     world({

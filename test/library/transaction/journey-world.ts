@@ -2,7 +2,6 @@
 import { app, ref, Rejection } from "maceken";
 import { always, call, world, type Property, type WorldView } from "maceken/check";
 import { callTo, Sagas, type SagasOptions, type Stage, type Step } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { script, Scripted } from "../../lib/services.ts";
 import { whenQuiet } from "./commit-worlds.ts";
 
@@ -68,14 +67,12 @@ export function journeyWorld({
     turn.when(sagas.run(stagesOf(order, route, forgotten)), onOutcome, onEnd, answer);
     return answer;
   });
-  const traveller = app({ version: 1, defaults: newestDefaults })
+  const traveller = app({ version: 1 })
     .service("sagas", () => new Sagas(options))
     .service("traveller", ({ sagas }) => new Scripted(sagas));
   return world({
     nodes: {
-      ...Object.fromEntries(
-        providers.map((node) => [node, app({ version: 1, defaults: newestDefaults }).service("provider", provider)]),
-      ),
+      ...Object.fromEntries(providers.map((node) => [node, app({ version: 1 }).service("provider", provider)])),
       ...Object.fromEntries(Object.values(orders).map((node) => [node, traveller])),
     },
     clients: Object.fromEntries(

@@ -6,7 +6,6 @@ import { app, type Messages } from "maceken";
 import { call, eventuallyAlways, world, type ClientCall, type WorldDefinition } from "maceken/sim";
 import { foundersOf, Scribe, type Founders, type OverlayApi } from "maceken/services";
 import type { OverlayNode } from "#maceken/library/overlay/overlay-node.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { groupProblem, heardProblem } from "./group-properties.ts";
 import { Listener } from "./listener.ts";
 
@@ -75,7 +74,7 @@ export function crowdWorld({
     nodes: Object.fromEntries(
       names.map((name, at) => [
         name,
-        app({ version: 1, defaults: newestDefaults })
+        app({ version: 1 })
           .service("overlay", () => overlay(founding))
           .service(
             "scribe",

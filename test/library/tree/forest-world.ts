@@ -5,7 +5,6 @@
 import { app } from "maceken";
 import { always, call, eventuallyAlways, world, type WorldDefinition, type WorldView } from "maceken/sim";
 import { RandTree, Summaries, summaryOf } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { hasCircle, treeProblem } from "./tree-properties.ts";
 import { script, Scripted } from "../../lib/services.ts";
 
@@ -28,7 +27,7 @@ export function forestWorld({ nodes, roots, maxChildren, readings }: ForestOptio
     nodes: Object.fromEntries(
       names.map((name, at) => [
         name,
-        app({ version: 1, defaults: newestDefaults })
+        app({ version: 1 })
           .service("tree", () => new RandTree(options))
           .service("sum", ({ tree }) => new Summaries({ tree, value: summaryOf(at), delayMs: 100 }))
           .service("sensor", ({ sum }) => new Scripted(sum)),

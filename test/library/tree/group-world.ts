@@ -2,7 +2,6 @@
 import { app, ref, type Messages } from "maceken";
 import { always, call, eventuallyAlways, world, type ClientCall, type WorldView } from "maceken/check";
 import { Scribe, Summaries, summaryOf, type Key, type ScribeApi } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Scripted } from "../../lib/services.ts";
 import { TreePlace } from "#maceken/library/tree/tree.js";
 import { groupProblem, heardProblem } from "./group-properties.ts";
@@ -113,7 +112,7 @@ export function groupWorld({
       ...Object.fromEntries(
         names.map((name, at) => [
           name,
-          app({ version: 1, defaults: newestDefaults })
+          app({ version: 1 })
             .service("failures", () => new Verdicts())
             .service("overlay", () => new TableOverlay(nameOf(ways[at]!)))
             .service(
@@ -134,7 +133,7 @@ export function groupWorld({
         ]),
       ),
       ...(falls.length + errors.length > 0
-        ? { judge: app({ version: 1, defaults: newestDefaults }).service("judge", () => new Scripted(names)) }
+        ? { judge: app({ version: 1 }).service("judge", () => new Scripted(names)) }
         : {}),
     },
     clients,

@@ -2,7 +2,6 @@
 import { app, ref, type Messages, type Ref } from "maceken";
 import { always, call, eventuallyAlways, world, type ClientCall, type WorldView } from "maceken/check";
 import { RandTree, Summaries, summaryOf, type RandTreeApi, type RandTreeOptions } from "maceken/services";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Scripted } from "../../lib/services.ts";
 import { hasCircle, treeProblem } from "./tree-properties.ts";
 import { errs, fell, Verdicts } from "./verdicts.ts";
@@ -93,13 +92,13 @@ export function treeWorld({
       ...Object.fromEntries(
         names.map((name, at) => [
           name,
-          app({ version: 1, defaults: newestDefaults })
+          app({ version: 1 })
             .service("failures", () => new Verdicts())
             .service("tree", ({ failures }) => new (isTrusting ? TrustingTree : MortalTree)({ ...options, failures }))
             .service("sum", ({ tree }) => new Summaries({ tree, value: summaryOf(2 ** at), delayMs: 0 })),
         ]),
       ),
-      judge: app({ version: 1, defaults: newestDefaults }).service("judge", () => new Scripted(names)),
+      judge: app({ version: 1 }).service("judge", () => new Scripted(names)),
     },
     clients,
     properties: [

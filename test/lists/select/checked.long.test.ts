@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { always, call, check, world } from "#maceken/check/check.js";
 import { app, direct, list, type Messages, select, Service } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 class Claim extends Service {
   static readonly messages: Messages<Claim> = { file: { creates: true } };
@@ -41,9 +40,7 @@ function budgetWorld(hesitates: boolean) {
   const budget = call<typeof Budget>("firm/budgets")("travel");
   return world({
     nodes: {
-      firm: app({ version: 1, defaults: newestDefaults })
-        .keyed("budgets/:budget", Budget)
-        .keyed("budgets/:budget/claims/:id", Claim),
+      firm: app({ version: 1 }).keyed("budgets/:budget", Budget).keyed("budgets/:budget/claims/:id", Claim),
     },
     clients: { ann: [budget.claim("1", hesitates)], ben: [budget.claim("2", hesitates)] },
     properties: [always("within the budget", (view) => view.services<Claim>("claims").length <= 1)],

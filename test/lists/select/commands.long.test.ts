@@ -4,7 +4,6 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Desk } from "../../cli/desk-app.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { until } from "../../lib/until.ts";
 
 const desk = new Desk();
@@ -32,7 +31,7 @@ class Admin extends Service {
   static readonly messages = { count: { readOnly: true } };
   count(search: string) { return select(Item.lists.all(), { search }).count(); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item).service("admin", () => new Admin());`,
+export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item).service("admin", () => new Admin());`,
 );
 
 function filesContain(word: string): boolean {

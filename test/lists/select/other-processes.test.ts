@@ -8,7 +8,6 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { until } from "../../lib/until.ts";
 import { keyIn, scratch } from "../../cluster/carts.ts";
 
@@ -61,8 +60,7 @@ class Farm extends Service {
   }
 }
 
-const farms = () =>
-  app({ version: 1, defaults: newestDefaults }).keyed("farms/:farm", Farm).keyed("farms/:farm/crates/:id", Crate);
+const farms = () => app({ version: 1 }).keyed("farms/:farm", Farm).keyed("farms/:farm/crates/:id", Crate);
 
 test("a standby leaves every selection to the owner, as it does a page, whatever the handler catches", async (t) => {
   const { data, keep } = scratch(t);

@@ -9,7 +9,6 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { foldedWords } from "#maceken/service/words.js";
 import { ExactSum } from "#maceken/lists/scan/exact-sum.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { byTag, type Entry, Note, note, noteName, type Owner, Shelf } from "./shelf.ts";
@@ -133,7 +132,7 @@ class Sale extends Service {
 }
 
 test("after a deployment that changes only `row`, a selection sees no old value", () => {
-  const shop = () => app({ version: 1, defaults: newestDefaults, parts: false }).keyed("sales/:id", Sale);
+  const shop = () => app({ version: 1, parts: false }).keyed("sales/:id", Sale);
   const name = (id: number): string => nameOfPath(["sales", `${id}`]);
   const node = new KernelOnFiles(shop(), { audit: "off", limits: { turnsPerStep: 1 } });
   for (let id = 0; id < 500; id++) node.call(`${name(id)}.book`);

@@ -25,7 +25,7 @@ const base = `const { app, list, Service } = require("maceken");
     fill() { for (const slot of [1, 2, 3, 4]) ref(Order, "" + slot).make(slot); }
     day(number) { return Order.lists.byDay(number).page().rows.join(); }
   }
-  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
+  exports.default = app({ version: 1 }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
 
 type Edit = readonly [from: string | RegExp, to: string];
 

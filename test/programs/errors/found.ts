@@ -3,7 +3,7 @@ import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import type { Event, Helper, Message, Program, Script, Step, Team, Wait } from "./program.ts";
 
 export const answering: Team = { defaults: newestDefaults };
-export const holding: Team = { defaults: newestDefaults, holds: true };
+export const holding: Team = { holds: true };
 
 export const waitFor = (of: Wait): Step => ({ op: "await", of });
 export const sleep = (ms: number): Step => waitFor({ op: "sleep", ms });

@@ -9,8 +9,7 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const history of simplerLists(program.history)) yield { ...program, history };
   for (const app of appNames) {
     for (const team of simplerParts(program[app])) yield { ...program, [app]: team };
-    if (program[app].defaults !== newestDefaults)
-      yield { ...program, [app]: { ...program[app], defaults: newestDefaults } };
+    if (program[app].defaults !== newestDefaults) yield { ...program, [app]: { ...program[app] } };
   }
 }
 

@@ -1,7 +1,6 @@
 /** Goal: each rule of the judge notices its fault. Method: the ledger of a correct run, with one violation planted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { judge, probeId, type rules } from "./judge.ts";
 import type { Entry, What } from "./ledger.ts";
 import type { Event, Message, Program, Step, Via } from "./program.ts";
@@ -12,8 +11,8 @@ const job = (order: string, via: Via, step: Step): Event => ({ app: "shop", op: 
 
 const program: Program = {
   seed: 1,
-  shop: { holds: "app", defaults: newestDefaults, first: { refuses: [], sends: "schema" } },
-  billing: { holds: "app", defaults: newestDefaults, first: { refuses: ["schema"], sends: "plain" } },
+  shop: { holds: "app", first: { refuses: [], sends: "schema" } },
+  billing: { holds: "app", first: { refuses: ["schema"], sends: "plain" } },
   history: [
     job("a", "keyed", { wait: send }),
     job("a", "void", { wait: { op: "within", ms: 5_000, of: [send] } }),

@@ -3,7 +3,6 @@
  * number of each of its entries to a witness on a third node, so an entry counts only if its turn has survived.
  */
 import { app, finalCall, MaceKenError, peerKeys, ref, Service } from "#maceken/index.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import type { Facts, Ledger, What } from "./ledger.ts";
 import type { AppName, Message, Refusable, Release, Script, Team, Via, Wait } from "./program.ts";
 
@@ -252,4 +251,4 @@ export function appOf({ holds, defaults, sleep }: Team, release: Release, versio
   return hasDesk ? built.service("desk", () => new Desk()) : built;
 }
 
-export const witnessApp = app({ version: 1, defaults: newestDefaults }).service("witness", () => new Witness());
+export const witnessApp = app({ version: 1 }).service("witness", () => new Witness());

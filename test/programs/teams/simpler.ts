@@ -19,7 +19,7 @@ function withoutEach<T extends object>(object: T, ...names: string[]): T[] {
 
 function* simplerTeams(team: Team): Iterable<Team> {
   yield* withoutEach(team, "parts", "sleep", "maxDeadLetters");
-  if (team.defaults !== newestDefaults) yield { ...team, defaults: newestDefaults };
+  if (team.defaults !== newestDefaults) yield { ...team };
   else if (team.holds !== "app") yield { ...team, holds: "app" };
   for (const first of simplerReleases(team.first)) yield { ...team, first };
 }

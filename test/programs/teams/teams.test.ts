@@ -1,7 +1,6 @@
 /** Goal: a mismatch between two apps is only a delay. Method: a fixed sample of generated programs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { drawProgram } from "./draw.ts";
 import { countsOf } from "./judge.ts";
@@ -24,7 +23,7 @@ test(`the teams of the seeds ${first} to ${last} deploy in any order, and lose n
 });
 
 test("an operator's retry sends nothing for the stored join of a cancelled job", async () => {
-  const team: Team = { holds: "app", defaults: newestDefaults, first: { refuses: ["schema"], sends: "schema" } };
+  const team: Team = { holds: "app", first: { refuses: ["schema"], sends: "schema" } };
   const step: Step = { wait: { op: "all", of: [{ op: "send", account: "a" }] }, storedMs: 300 };
   const history = [
     { app: "shop", op: "job", order: "a", via: "message", body: [step] },

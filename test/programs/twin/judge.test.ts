@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { allowedDifferences, type Observation } from "./differences.ts";
 import { findDifference } from "./judge.ts";
 import { Model } from "./model.ts";
@@ -16,7 +15,7 @@ function seen(line: string, rest: Partial<Observation> = {}): Observation[] {
 }
 
 function modelAfter(body: Script): Model {
-  const model = new Model({ seed: 1, defaults: newestDefaults, watched: [], history: [] });
+  const model = new Model({ seed: 1, watched: [], history: [] });
   model.deliver("turn", { to: "a/items/1", via: "make", body });
   return model;
 }

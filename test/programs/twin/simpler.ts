@@ -8,7 +8,7 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const simpler of shorter(history)) yield { ...program, history: simpler };
   for (const simpler of shorter(watched)) yield { ...program, watched: simpler };
   for (const name of ["fair", "bornLabel"]) if (name in program) yield without(program, name);
-  if (program.defaults !== newestDefaults) yield { ...program, defaults: newestDefaults };
+  if (program.defaults !== newestDefaults) yield { ...program };
   for (const [index, event] of history.entries())
     for (const simpler of simplerSteps(event)) yield { ...program, history: history.with(index, simpler) };
   for (const [index, query] of watched.entries())

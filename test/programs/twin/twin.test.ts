@@ -25,7 +25,6 @@ test("the twins differ in how often a key is restarted, so they do sleep and cra
   const request = { op: "request", to: "b/items/1", via: "make", body: [{ op: "restless" }] } as const;
   const { violations, observations } = await runTwins({
     seed: 1,
-    defaults: newestDefaults,
     watched: [],
     history: [request, { ...request, kill }],
   });

@@ -1,6 +1,5 @@
 /** The app of the scenarios. Each entry is written into two books, which may be in different parts. */
 import { app, list, ref, Service, type Messages } from "maceken";
-import { newestDefaults } from "../../lib/defaults.ts";
 
 export class Book extends Service {
   static readonly messages: Messages<Book> = {
@@ -36,4 +35,4 @@ export class Book extends Service {
   }
 }
 
-export default app({ version: 1, defaults: newestDefaults }).keyed("books/:book", Book);
+export default app({ version: 1 }).keyed("books/:book", Book);

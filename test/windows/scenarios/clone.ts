@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { anyError, home, modules, node, ownerOf, post, type Program, send, typed } from "./machine.ts";
 
 const clone = join(home, "maceken");
@@ -101,7 +100,7 @@ export class Echo extends Service {
     return text;
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("echo", () => new Echo());`;
+export default app({ version: 1 }).service("echo", () => new Echo());`;
   writeFileSync(join(home, "echo.ts"), source);
   rmSync(join(clone, "data"), { recursive: true, force: true });
   const dev = node(["dist/bundle/maceken.js", "dev", "..\\echo.ts"], { cwd: clone });

@@ -42,4 +42,4 @@ export class Bank extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service("bank", () => new Bank());
+export default app({ version: 1 }).service("bank", () => new Bank());

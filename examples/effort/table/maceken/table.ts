@@ -64,4 +64,4 @@ export class Table extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service("table", () => new Table());
+export default app({ version: 1 }).service("table", () => new Table());

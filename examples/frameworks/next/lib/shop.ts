@@ -46,7 +46,4 @@ export class Orders extends Service<{}, string> {
   }
 }
 
-export default app({ version: 1, defaults: "0.9" }).service(
-  "orders",
-  () => new Orders(),
-);
+export default app({ version: 1 }).service("orders", () => new Orders());
