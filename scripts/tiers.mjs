@@ -148,7 +148,6 @@ export const tiers = [
       "database/postgres.",
       "database/sorted-files.",
       "kernel-checking/spare.",
-      "kernel-checking/without-defaults.",
     ],
   },
 ];

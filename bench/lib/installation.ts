@@ -35,9 +35,9 @@ export class Installation {
     return join(this.folder, "node_modules/.bin/maceken");
   }
 
-  /** The options for spawning a process here. Users do not have the variables that make a node check itself. */
+  /** The options for spawning a process here. Users do not have the variable of the test runner. */
   spawnOptions(variables: NodeJS.ProcessEnv = {}): { cwd: string; env: NodeJS.ProcessEnv } {
-    const env = { ...process.env, MACEKEN_FATAL_ASSERTIONS: undefined, NODE_TEST_CONTEXT: undefined, ...variables };
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined, ...variables };
     return { cwd: this.folder, env };
   }
 

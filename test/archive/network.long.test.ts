@@ -1,6 +1,6 @@
 /**
- * Goal: the threads that use the network reach it as the app's `defaults` say: with the preloaded modules before "0.8", and from then
- * on through MACEKEN_ARCHIVE_PROXY. Method: real processes, a proxy, and a stand-in for S3 behind TLS with a private authority.
+ * Goal: the threads that use the network run no preloaded module, and reach a store through MACEKEN_ARCHIVE_PROXY.
+ * Method: real processes, a proxy, and a stand-in for S3 behind TLS with a private authority.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -12,7 +12,6 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { after, describe, test } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { call, callOnceStarted, Folder, runArgs, type Started } from "../lib/harness.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
@@ -20,17 +19,16 @@ import { until } from "../lib/until.ts";
 import { S3Server, useS3 } from "./s3-server.ts";
 
 const folder = new Folder();
-for (const defaults of ["0.7", "0.8", newestDefaults])
-  folder.write(
-    `${defaults}.ts`,
-    `import { app, Service } from "maceken";
-    class Page extends Service {
-      static messages = { write: { creates: true } };
-      text = "";
-      write(seed: number) { this.text = Array.from({ length: 12_000 }, (_, at) => at * seed).join(); }
-    }
-    export default app({ version: 1, defaults: "${defaults}" }).keyed("pages/:id", Page);`,
-  );
+folder.write(
+  "book.ts",
+  `import { app, Service } from "maceken";
+  class Page extends Service {
+    static messages = { write: { creates: true } };
+    text = "";
+    write(seed: number) { this.text = Array.from({ length: 12_000 }, (_, at) => at * seed).join(); }
+  }
+  export default app({ version: 1 }).keyed("pages/:id", Page);`,
+);
 const subject = ["-subj", "/CN=store", "-addext", "subjectAltName=IP:127.0.0.1"];
 const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2"];
 const openssl = (...args: string[]) =>
@@ -89,63 +87,53 @@ folder.write(
 folder.write("binds.cjs", `require("node:net").createServer().listen(${agentPort}, "127.0.0.1").unref();`);
 folder.write("exits.cjs", 'if (!require("node:worker_threads").isMainThread) process.exit(0);');
 
-function runArchived(defaults: string, name: string, env: Record<string, string>, ...more: string[]): Started {
-  return folder.start(runArgs(`${defaults}.ts`, "book", name, "--archive", `s3://bucket/${name}`, ...more), env);
+function runArchived(name: string, env: Record<string, string>, ...more: string[]): Started {
+  return folder.start(runArgs("book.ts", "book", name, "--archive", `s3://bucket/${name}`, ...more), env);
 }
 
-/** Returns what the node has logged. */
-async function assertArchives(node: Started, name: string): Promise<string> {
+async function assertArchives(node: Started, name: string): Promise<void> {
   await callOnceStarted(await node.url(), "/pages/1/write", 1);
   await node.until(/every turn is archived/, "stderr");
   await until("an object", () => [...s3.objects.keys()].some((key) => key.startsWith(`${name}/`)));
   const { code, stderr } = await node.kill("SIGTERM");
   assert.equal(code, 0, stderr);
   assert.doesNotMatch(stderr, /MK_ARCHIVE/);
-  return stderr;
 }
 
 describe("preloaded modules", () => {
-  const redirect = { NODE_OPTIONS: "--require ./redirect.cjs", REAL_PORT: String(s3Port) };
-
-  test('reach the archive\'s thread before "0.8", and not from then on', async () => {
-    await assertArchives(runArchived("0.7", "old", redirect), "old");
-    const node = runArchived("0.8", "new", redirect);
+  test("do not reach the archive's thread", async () => {
+    const node = runArchived("redirected", { NODE_OPTIONS: "--require ./redirect.cjs", REAL_PORT: String(s3Port) });
     await node.until(/MK_ARCHIVE_UNAVAILABLE.*ECONNREFUSED/, "stderr");
     await node.kill("SIGKILL");
   });
 
   for (const name of ["binds", "exits"])
-    test(`cannot end the archive: one that ${name} in a thread is left out, with a warning`, async () => {
+    test(`cannot end the archive, even one that ${name} in a thread`, async () => {
       const env = { NODE_OPTIONS: `--require ./${name}.cjs`, AWS_ENDPOINT_URL_S3: s3.url };
-      const stderr = await assertArchives(runArchived("0.7", name, env), name);
-      assert.match(stderr, /warn +the archive thread has ended, and starts again without the modules/);
+      await assertArchives(runArchived(name, env), name);
     });
 
   const skip = findPostgres() === undefined && process.env["CI"] === undefined && "PostgreSQL is not installed";
-  test("reach the threads for a database, also those of commands, and cannot end the heartbeat", {
-    skip,
-  }, async (t) => {
+  test("cannot end the threads for a database, nor those of commands", { skip }, async (t) => {
     const postgres = await PostgresServer.create({ fsync: "off" });
     t.after(() => postgres.remove());
-    const logAt = (port: number) => ["--log", `postgres://postgres@127.0.0.1:${port}/postgres?copies=1`];
-    const run = ["run", "0.7.ts", "--name", "book", "--http", "0", "--awake-memory", "2MB"];
-    const env = { ...redirect, REAL_PORT: String(postgres.port) };
-    const node = folder.start([...run, ...logAt(closedPort!)], env);
+    const log = ["--log", `postgres://postgres@127.0.0.1:${postgres.port}/postgres?copies=1`];
+    const env = { NODE_OPTIONS: "--require ./binds.cjs" };
+    const node = folder.start(
+      ["run", "book.ts", "--name", "book", "--http", "0", "--awake-memory", "2MB", ...log],
+      env,
+    );
     const url = await node.url();
     for (let id = 1; id <= 60; id++) await callOnceStarted(url, `/pages/${id}/write`, id);
     assert.equal((await node.kill("SIGTERM")).code, 0);
+    assert.doesNotMatch(node.stderr, /EADDRINUSE/);
     for (const command of [
       ["query", "book", "services.get('pages/1').text.length"],
       ["effects", "pause", "book", "--owner", "pages/1"],
     ]) {
-      const { code, stderr } = await folder.start([...command, ...logAt(closedPort!)], env).ended;
+      const { code, stderr } = await folder.start([...command, ...log], env).ended;
       assert.equal(code, 0, stderr);
     }
-    const bound = folder.start([...run, ...logAt(postgres.port)], { NODE_OPTIONS: "--require ./binds.cjs" });
-    await bound.until(/the heartbeat thread has ended, and starts again without the modules.*EADDRINUSE/, "stderr");
-    const address = await bound.url();
-    await until("an answer", async () => (await call(address, "/pages/1/write", 2)).status < 300);
-    assert.equal((await bound.kill("SIGTERM")).code, 0);
   });
 });
 
@@ -158,8 +146,8 @@ describe("MACEKEN_ARCHIVE_PROXY", () => {
   const list = (env: Record<string, string>) => folder.start(["archive", "s3://bucket/tls"], env).ended;
 
   test("leads parts and commands to a store with a private certificate", async () => {
-    await assertArchives(runArchived("0.8", "tls", overTls, "--parts", "2"), "tls");
-    await assertArchives(runArchived(newestDefaults, "one", overTls), "one");
+    await assertArchives(runArchived("tls", overTls, "--parts", "2"), "tls");
+    await assertArchives(runArchived("one", overTls), "one");
     for (const command of [
       ["archive", "s3://bucket/one", "--verify"],
       ["restore", "s3://bucket/one", "restored"],
@@ -171,7 +159,7 @@ describe("MACEKEN_ARCHIVE_PROXY", () => {
 
   for (const [name, env] of Object.entries({ secure: overTls, plain: { MACEKEN_ARCHIVE_PROXY: proxyUrl } }))
     test(`carries large uploads to a ${name} store`, async () => {
-      const node = runArchived(newestDefaults, name, env);
+      const node = runArchived(name, env);
       const url = await node.url();
       await Promise.all(Array.from({ length: 120 }, (_, id) => call(url, `/pages/${id}/write`, 1_000 + id)));
       const isLarge = ([key, bytes]: [string, Buffer]) => key.startsWith(`${name}/`) && bytes.length > 2 ** 21;
@@ -188,10 +176,7 @@ describe("MACEKEN_ARCHIVE_PROXY", () => {
   test("is the only variable that does: a private certificate works without it, and HTTPS_PROXY is ignored", async () => {
     const closed = `http://127.0.0.1:${closedPort}`;
     const direct = { ...overTls, MACEKEN_ARCHIVE_PROXY: "", AWS_ENDPOINT_URL_S3: `https://127.0.0.1:${tlsPort}` };
-    await assertArchives(
-      runArchived("0.8", "direct", { ...direct, HTTPS_PROXY: closed, HTTP_PROXY: closed }),
-      "direct",
-    );
+    await assertArchives(runArchived("direct", { ...direct, HTTPS_PROXY: closed, HTTP_PROXY: closed }), "direct");
   });
 
   test("has errors that name the proxy and the cause, but no password", async () => {

@@ -177,7 +177,7 @@ describe("suspended functions", () => {
     const bank = begin();
     start(bank, (each) => each.buy("alice", 5));
     bank.harness.turn((root) => {
-      cancelCall(root["call"] as DurablePromise, new Error("cancelled"), true);
+      cancelCall(root["call"] as DurablePromise, new Error("cancelled"));
       runJobs(1000);
     });
     assert.deepEqual(

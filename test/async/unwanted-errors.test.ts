@@ -10,7 +10,6 @@ import { app, effect, MaceKenError, ref, Rejection, Service } from "#maceken/ind
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { canRetry } from "#maceken/turn/work/letter-view.js";
-import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 let isRepaired = false;
@@ -207,14 +206,11 @@ class Trip extends Service<typeof effects> {
   }
 }
 
-const started = (defaults: TestDefaults, ...args: unknown[]) => startedWith({ defaults, failure: "hold" }, ...args);
+const started = (...args: unknown[]) => startedWith("hold", ...args);
 
-function startedWith(
-  { defaults, failure }: { defaults: TestDefaults; failure: "hold" | "answer" },
-  ...args: unknown[]
-) {
+function startedWith(failure: "hold" | "answer", ...args: unknown[]) {
   isRepaired = false;
-  const definition = app({ version: 1, defaults, failure })
+  const definition = app({ version: 1, failure })
     .service("desk", () => new Desk())
     .service("trip", () => new Trip())
     .outside(effects);
@@ -251,130 +247,125 @@ function startedWith(
 
 const ways = ["within", "race", "any", "all", "all within", "allSettled within", "within race"];
 
-for (const defaults of [newestDefaults, "0.8", noDefaults] as const)
-  describe(`with the defaults ${defaults}, an operand that has lost`, () => {
-    const isNewest = defaults === newestDefaults;
-    const lost = (way: string, how: string) => {
-      const run = started(defaults, "loses", way, how).pass(100);
-      run.a.restart();
-      return run.pass(10_000);
-    };
-    for (const way of ways) {
-      const seen = way.endsWith(" within") ? ["sibling"] : [];
-      it(`is undone, and is neither held nor sent again: ${way}`, () => {
-        for (const how of ["bug", "refusal", "effect"]) {
-          const run = lost(way, how);
-          assert.deepEqual([run.trip().cents, run.letters(), run.trip().seen], [100, [false], seen], how);
-          run.repair();
-          assert.deepEqual([run.trip().cents, run.refunds()], [100, []], how);
-        }
-      });
-      it(`leaves no letter after a Rejection: ${way}`, () => {
-        const run = lost(way, "rejection");
-        assert.deepEqual([run.trip().cents, run.letters(), run.trip().seen], [isNewest ? 100 : 70, [], seen]);
-        assert.ok(run.a.node.notes.every(({ level }) => level !== "error"));
-      });
-      it(`is a message whose handler fails later: ${way}`, () =>
-        assert.deepEqual(lost(way, "callee").letters(), isNewest ? [false] : []));
-    }
-    it("gives its error to whoever awaits it later", () =>
-      assert.match(lost("within", "bug").a.call("trip.collect").error!.message, /a bug/));
-    it("in the same turn does not replace the error that the program catches", () => {
-      const run = startedWith({ defaults, failure: "answer" }, "failTogether", true).pass(100);
-      run.a.value("trip.resolve");
-      assert.deepEqual([run.trip().cents, run.trip().seen, run.letters()], [100, ["first"], [false]]);
+describe("an operand that has lost", () => {
+  const lost = (way: string, how: string) => {
+    const run = started("loses", way, how).pass(100);
+    run.a.restart();
+    return run.pass(10_000);
+  };
+  for (const way of ways) {
+    const seen = way.endsWith(" within") ? ["sibling"] : [];
+    it(`is undone, and is neither held nor sent again: ${way}`, () => {
+      for (const how of ["bug", "refusal", "effect"]) {
+        const run = lost(way, how);
+        assert.deepEqual([run.trip().cents, run.letters(), run.trip().seen], [100, [false], seen], how);
+        run.repair();
+        assert.deepEqual([run.trip().cents, run.refunds()], [100, []], how);
+      }
     });
-    it("before it has waited", () => {
-      const run = started(defaults, "failTogether", false).pass(5_000);
-      const expected = isNewest ? [100, [], [true]] : [70, ["first"], [false]];
-      assert.deepEqual([run.trip().cents, run.trip().seen, run.letters()], expected);
+    it(`leaves no letter after a Rejection: ${way}`, () => {
+      const run = lost(way, "rejection");
+      assert.deepEqual([run.trip().cents, run.letters(), run.trip().seen], [100, [], seen]);
+      assert.ok(run.a.node.notes.every(({ level }) => level !== "error"));
     });
-    it("does not fail its caller with a second Rejection", () => {
-      const run = started(defaults, "refusesTwice").pass(100);
-      assert.deepEqual([run.trip().seen, run.letters()], [["sold out"], []]);
-    });
+    it(`is a message whose handler fails later: ${way}`, () =>
+      assert.deepEqual(lost(way, "callee").letters(), [false]));
+  }
+  it("gives its error to whoever awaits it later", () =>
+    assert.match(lost("within", "bug").a.call("trip.collect").error!.message, /a bug/));
+  it("in the same turn does not replace the error that the program catches", () => {
+    const run = startedWith("answer", "failTogether", true).pass(100);
+    run.a.value("trip.resolve");
+    assert.deepEqual([run.trip().cents, run.trip().seen, run.letters()], [100, ["first"], [false]]);
   });
+  it("before it has waited", () => {
+    const run = started("failTogether", false).pass(5_000);
+    assert.deepEqual([run.trip().cents, run.trip().seen, run.letters()], [100, [], [true]]);
+  });
+  it("does not fail its caller with a second Rejection", () => {
+    const run = started("refusesTwice").pass(100);
+    assert.deepEqual([run.trip().seen, run.letters()], [["sold out"], []]);
+  });
+});
 
 describe("a call that is held for an effect with a time limit", () => {
   it("continues if it is retried in time", () => {
-    const run = started(newestDefaults, "paysInTime").pass(10_000);
+    const run = started("paysInTime").pass(10_000);
     assert.deepEqual([run.trip().seen, run.letters()], [[], [true]]);
     run.repair();
     run.pass(60_000);
     assert.deepEqual([run.trip().seen, run.letters()], [["paid"], []]);
   });
   it("is compensated once when the time is up, and its letters cannot be retried", () => {
-    const run = started(newestDefaults, "paysInTime").pass(10_000).pass(60_000);
+    const run = started("paysInTime").pass(10_000).pass(60_000);
     run.repair();
     assert.deepEqual([run.trip().seen, run.letters()], [["undone"], [false, false]]);
   });
 });
 
-for (const defaults of [newestDefaults, "0.8"] as const)
-  describe(`with the defaults ${defaults}`, () => {
-    for (const kind of ["all", "race", "any", "allSettled", "nested"])
-      for (const order of ["first", "last"]) {
-        const cancelled = (how: string) => started(defaults, "legs", kind, how, order).pass(50).stop().pass(10_000);
-        it(`a clean-up that fails ${order} in a cancelled ${kind} is held, and runs once`, () => {
-          for (const how of ["refusal", "effect", "bug"]) {
-            const run = cancelled(how);
-            assert.deepEqual([run.trip().cents, run.letters()], [100, [true]], how);
-            run.repair();
-            const refunds = how === "refusal" ? ["hotel"] : [];
-            assert.deepEqual([run.trip().cents, run.refunds(), run.letters()], [70, refunds, []], how);
-            assert.deepEqual([...waitingCalls(run.a.kernel.state)], []);
-          }
-        });
-        it(`a clean-up that fails ${order} in a cancelled ${kind} can be dropped`, () => {
-          const run = cancelled("refusal");
-          run.operate("dropDeadLetter");
+describe("in an app that holds its failures", () => {
+  for (const kind of ["all", "race", "any", "allSettled", "nested"])
+    for (const order of ["first", "last"]) {
+      const cancelled = (how: string) => started("legs", kind, how, order).pass(50).stop().pass(10_000);
+      it(`a clean-up that fails ${order} in a cancelled ${kind} is held, and runs once`, () => {
+        for (const how of ["refusal", "effect", "bug"]) {
+          const run = cancelled(how);
+          assert.deepEqual([run.trip().cents, run.letters()], [100, [true]], how);
           run.repair();
-          assert.deepEqual([run.refunds(), run.letters(), [...waitingCalls(run.a.kernel.state)]], [[], [], []]);
-        });
-      }
-    it("a clean-up whose error a catch block above the join may get", () => {
-      const run = started(defaults, "catchesLegs", "refusal").pass(50).stop().pass(10_000);
-      const expected = defaults === "0.8" ? [["MK_ARGUMENTS_INVALID"], []] : [[], [true]];
-      assert.deepEqual([run.trip().seen, run.letters()], expected);
-    });
-    for (const method of ["ride", "refusesAfterLeg"])
-      it(`a clean-up is sent again although its caller has ended: ${method}`, () => {
-        const run = started(defaults, method).pass(50).stop().pass(10_000);
+          const refunds = how === "refusal" ? ["hotel"] : [];
+          assert.deepEqual([run.trip().cents, run.refunds(), run.letters()], [70, refunds, []], how);
+          assert.deepEqual([...waitingCalls(run.a.kernel.state)], []);
+        }
+      });
+      it(`a clean-up that fails ${order} in a cancelled ${kind} can be dropped`, () => {
+        const run = cancelled("refusal");
+        run.operate("dropDeadLetter");
         run.repair();
-        assert.deepEqual([run.refunds(), run.letters()], [["hotel"], []]);
+        assert.deepEqual([run.refunds(), run.letters(), [...waitingCalls(run.a.kernel.state)]], [[], [], []]);
       });
-    it("a Promise.any whose messages are all refused is held", () => {
-      const run = started(defaults, "offers").pass(10_000);
-      run.repair();
-      assert.deepEqual([run.trip().seen, run.refunds(), run.letters()], [["done"], ["south"], []]);
-    });
-    for (const what of ["message", "effect"])
-      for (const method of ["sendsOneWay", "sendsToItself"])
-        it(`the failed ${what} that a handler without a caller has returned is kept: ${method}`, () => {
-          const run = started(defaults, method, what).pass(10_000);
-          assert.deepEqual(run.letters(), [true]);
-          run.repair();
-          assert.deepEqual([run.refunds(), run.letters()], [what === "message" ? [what] : [], []]);
-        });
-    for (const whose of ["callee", "own"])
-      it(`a call can tell its ${whose} cancellation, and only the callee's leaves a letter`, () => {
-        const run = started(defaults, "awaitsCallee").pass(50);
-        const calls = [...waitingCalls(run.a.kernel.state)];
-        const { promise } = calls.find(({ call }) => (call === undefined) === (whose === "own"))!;
-        run.a.test.world.operate(run.a.node, { kind: "cancelCall", id: idOf(promise) });
-        const details = whose === "own" ? "own" : { callee: "a/desk.slow" };
-        assert.deepEqual(run.pass(50).trip().seen, [JSON.stringify(["MK_CANCELLED", details])]);
-        assert.deepEqual(run.letters(), whose === "own" ? [] : [false]);
-      });
+    }
+  it("a clean-up is held although a catch block above the join may get its error", () => {
+    const run = started("catchesLegs", "refusal").pass(50).stop().pass(10_000);
+    assert.deepEqual([run.trip().seen, run.letters()], [[], [true]]);
   });
+  for (const method of ["ride", "refusesAfterLeg"])
+    it(`a clean-up is sent again although its caller has ended: ${method}`, () => {
+      const run = started(method).pass(50).stop().pass(10_000);
+      run.repair();
+      assert.deepEqual([run.refunds(), run.letters()], [["hotel"], []]);
+    });
+  it("a Promise.any whose messages are all refused is held", () => {
+    const run = started("offers").pass(10_000);
+    run.repair();
+    assert.deepEqual([run.trip().seen, run.refunds(), run.letters()], [["done"], ["south"], []]);
+  });
+  for (const what of ["message", "effect"])
+    for (const method of ["sendsOneWay", "sendsToItself"])
+      it(`the failed ${what} that a handler without a caller has returned is kept: ${method}`, () => {
+        const run = started(method, what).pass(10_000);
+        assert.deepEqual(run.letters(), [true]);
+        run.repair();
+        assert.deepEqual([run.refunds(), run.letters()], [what === "message" ? [what] : [], []]);
+      });
+  for (const whose of ["callee", "own"])
+    it(`a call can tell its ${whose} cancellation, and only the callee's leaves a letter`, () => {
+      const run = started("awaitsCallee").pass(50);
+      const calls = [...waitingCalls(run.a.kernel.state)];
+      const { promise } = calls.find(({ call }) => (call === undefined) === (whose === "own"))!;
+      run.a.test.world.operate(run.a.node, { kind: "cancelCall", id: idOf(promise) });
+      const details = whose === "own" ? "own" : { callee: "a/desk.slow" };
+      assert.deepEqual(run.pass(50).trip().seen, [JSON.stringify(["MK_CANCELLED", details])]);
+      assert.deepEqual(run.letters(), whose === "own" ? [] : [false]);
+    });
+});
 
 for (const kind of ["all", "race", "any", "allSettled", "returned"])
   it(`a refusal leaves no letter if its call was cancelled: ${kind}`, () => {
-    const run = started(newestDefaults, "cancelsAtOnce", kind).pass(10_000);
+    const run = started("cancelsAtOnce", kind).pass(10_000);
     assert.deepEqual(run.letters(), []);
   });
 
 it("an error behind a Promise.any ends its call, although another operand still waits", () => {
-  const run = startedWith({ failure: "answer" }, "failsBehindAny").pass(5_000);
+  const run = startedWith("answer", "failsBehindAny").pass(5_000);
   assert.deepEqual([run.trip().cents, run.letters(), [...waitingCalls(run.a.kernel.state)]], [100, [false], []]);
 });

@@ -44,7 +44,6 @@ test("a commit is built and packed, and kept until another one is asked for", as
     writeFiles(root, {
       "package.json": JSON.stringify({ name: "product", version: "1.0.0", scripts: { build } }),
       "package-lock.json": JSON.stringify({ packages: {} }),
-      "src/service/defaults.ts": 'export const defaultsVersions = ["0.6", "0.7"] as const;',
     });
     git("add", "--all");
     git("commit", "--quiet", "--message", build);
@@ -58,9 +57,8 @@ test("a commit is built and packed, and kept until another one is asked for", as
 
   const progress: string[] = [];
   const built = async (name: string): Promise<string> => {
-    const { tarball, defaults } = await packCommit(name, (what) => progress.push(what), root);
+    const { tarball } = await packCommit(name, (what) => progress.push(what), root);
     assert.deepEqual(readdirSync(dirname(tarball)), [`${name}.tgz`]);
-    assert.equal(defaults, "0.7");
     return execFileSync("tar", ["-xOf", tarball, "package/dist/a"], { encoding: "utf8" });
   };
   assert.equal(await built(first), "one");

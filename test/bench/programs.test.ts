@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { defaultsVersions } from "#maceken/service/defaults.js";
 import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
 
@@ -16,19 +15,6 @@ function sourcesIn(folder: string): string[] {
 }
 
 const sources = sourcesIn("bench").map((path) => ({ path, text: readDocument(path) }));
-
-test("every app of a benchmark has the newest defaults", () => {
-  const apps = sources.flatMap(({ path, text }) =>
-    (text.match(/\bapp\([^)]*\)/g) ?? []).map((call) => ({ path, call })),
-  );
-  assert.ok(apps.length > 10);
-  const others = apps.filter(({ call }) => !call.includes(`defaults: "${defaultsVersions.at(-1)}"`));
-  // This program compares two values.
-  assert.deepEqual(
-    others.map(({ path }) => path),
-    ["bench/programs/kept-messages.ts"],
-  );
-});
 
 test("the programs with an app or a node import nothing that only the repository has", () => {
   const others = sources.filter(({ text }) => /\b(?:app|startNode)\(\{/.test(text) && text.includes('"#maceken/'));

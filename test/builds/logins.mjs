@@ -40,7 +40,7 @@ class Orders extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: process.argv[2] })
+const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({
     basePath: "/api",

@@ -4,7 +4,6 @@ import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { load, register } from "./bundlers.ts";
@@ -100,7 +99,7 @@ export async function countThroughKills(folder: string, { build }: Server): Prom
 export async function logins(folder: string): Promise<void> {
   rmSync(join(folder, "data"), { recursive: true, force: true });
   cpSync(join(repository, "test/builds/logins.mjs"), join(folder, "logins.mjs"));
-  execFileSync(process.execPath, [...register, "logins.mjs", newestDefaults], {
+  execFileSync(process.execPath, [...register, "logins.mjs"], {
     cwd: folder,
     timeout: patienceMs,
     stdio: ["ignore", "ignore", "inherit"],

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { always, call, check, world } from "#maceken/check/check.js";
 import counter, { type Counter } from "../../examples/counter/counter.ts";
 import { trade } from "../faults/kept-calls/trade.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
 test("with restored backups, each answer in a trace has its client", async () => {
   const add = call<Counter>("a/counter").add(1);
@@ -26,11 +25,11 @@ test("with restored backups, each answer in a trace has its client", async () =>
   );
 });
 
-test("the calls that go on after a restore are a gap, only where two apps keep calls", async () => {
-  const gapsWith = async (defaults: "0.8" | typeof newestDefaults): Promise<string[]> => {
-    const nodes = { a: trade(newestDefaults), b: trade(defaults) };
+test("the calls that go on after a restore are a gap, only where there are two nodes", async () => {
+  const gapsOf = async (...names: string[]): Promise<string[]> => {
+    const nodes = Object.fromEntries(names.map((name) => [name, trade()]));
     const { gaps } = await check(world({ nodes, clients: {} }), { faults: ["restored backup"] });
     return gaps.map(({ kind }) => kind);
   };
-  assert.deepEqual([await gapsWith(newestDefaults), await gapsWith("0.8")], [["kept"], []]);
+  assert.deepEqual([await gapsOf("a", "b"), await gapsOf("a")], [["kept"], []]);
 });

@@ -12,13 +12,12 @@ import { lineOf, linesIn } from "#maceken/archive/archive-names.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { Note } from "#maceken/service/note.js";
 import { S3Server, useS3 } from "../archive/s3-server.ts";
-import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { callOnceStarted, Folder, runArgs, servicesModule } from "../lib/harness.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { Counter } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
-type Options = Partial<Omit<Parameters<typeof startNode>[0], "app">> & { readonly defaults?: TestDefaults };
+type Options = Partial<Omit<Parameters<typeof startNode>[0], "app">>;
 
 const keys = ["ann", "bob", "cy", "di", "ed", "flo"];
 const refused = { code: "MK_ARCHIVE_OTHER_NODE" };
@@ -40,11 +39,11 @@ class Shop {
   }
 
   /** `place`: a directory, or the URL of a database. */
-  async start(place: string, { defaults = newestDefaults, ...options }: Options = {}) {
+  async start(place: string, options: Options = {}) {
     const node = await startNode({
       ...(place.includes("://") ? { log: place } : { data: this.at(place) }),
       ...({ ...this.#options, ...options } as object),
-      app: app({ version: 1, defaults }).keyed(() => new Counter()),
+      app: app({ version: 1 }).keyed(() => new Counter()),
       name: "shop",
       onNote: (note) => void this.notes.push(note),
     });
@@ -146,7 +145,8 @@ for (const parts of [undefined, 2]) {
       const shop = new Shop(t, { parts });
       const production = await shop.count("production", 2);
       if (kind !== "stranger") await shop.restored("staging");
-      const staging = await shop.count("staging", 1, { defaults: "0.8" });
+      const consent = kind === "stranger" ? { startEmpty: await shop.consent("staging") } : {};
+      const staging = await shop.count("staging", 1, consent);
       assert.deepEqual(await shop.restored("early").then(([, warning]) => warning !== ""), kind === "stranger");
       shop.notes.length = 0;
       await shop.count("production", 3);

@@ -7,7 +7,6 @@ import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, withoutSlowTurns } from "../lib/harness.ts";
 import { about, countersApp, keysOf, runArguments, startParts } from "./run-parts.ts";
 
@@ -34,20 +33,17 @@ test("a node in parts has the key that was made for it, one port and one lock, a
   for (const pid of ready.pids) assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
 });
 
-for (const [defaults, time] of [
-  ["0.8", /^\d\d:\d\d:\d\d\.\d{3} /],
-  [newestDefaults, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z /],
-] as const)
-  test(`a part and its parent begin their notes with the time that defaults ${defaults} has`, async () => {
-    const own = new Folder();
-    own.write("counters.ts", countersApp().replace(`"${newestDefaults}"`, `"${defaults}"`));
-    const parent = own.start(runArguments("data", 2, "--http", "0"));
-    const url = await parent.url();
-    await call(url, "/a/nap", 1);
-    assert.match((await parent.until(/^.* naps$/m, "stderr"))[0], time);
-    process.kill((await about(url, "a")).pid, "SIGKILL");
-    assert.match((await parent.until(/^.*SIGKILL.*$/m, "stderr"))[0], time);
-  });
+test("a part and its parent begin their notes with the date and time in UTC", async () => {
+  const time = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z /;
+  const own = new Folder();
+  own.write("counters.ts", countersApp());
+  const parent = own.start(runArguments("data", 2, "--http", "0"));
+  const url = await parent.url();
+  await call(url, "/a/nap", 1);
+  assert.match((await parent.until(/^.* naps$/m, "stderr"))[0], time);
+  process.kill((await about(url, "a")).pid, "SIGKILL");
+  assert.match((await parent.until(/^.*SIGKILL.*$/m, "stderr"))[0], time);
+});
 
 test("a part whose folder is missing or swapped is refused, and nothing is made in its place", async () => {
   const { parent } = await startParts(folder, "moved", 2);

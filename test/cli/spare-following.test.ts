@@ -1,15 +1,13 @@
 /** Goal: the spare follows the log, holds nothing that it must not, and says when it cannot. Method: real processes, and SIGKILL. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { client } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, runArgs, type Started } from "../lib/harness.ts";
 import { isAlive } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
 
-const source = (defaults: string): string => `import { app, Service } from "maceken";
+const source = `import { app, Service } from "maceken";
 export class Team extends Service {
   static messages = { grant: { creates: true }, revoke: true, show: { readOnly: true }, poison: true };
   roles = {};
@@ -19,7 +17,7 @@ export class Team extends Service {
   poison() { void this.turn.send(this.die); }
   die() { process.kill(process.pid, "SIGKILL"); }
 }
-export default app({ version: 1, defaults: "${defaults}" }).keyed("teams/:id", Team);
+export default app({ version: 1 }).keyed("teams/:id", Team);
 `;
 
 interface Team {
@@ -30,7 +28,7 @@ interface Team {
 }
 
 const folder = new Folder();
-folder.write("teams.js", source(newestDefaults));
+folder.write("teams.js", source);
 
 async function start(data: string, file = "teams.js", env: Record<string, string> = {}, ...more: string[]) {
   const parent: Started = folder.start(runArgs(file, "teams", data, "--spare", ...more), env);
@@ -123,15 +121,8 @@ test("spares that follow find a message which ends the process", async () => {
   await parent.kill("SIGTERM");
 });
 
-test('in parts the start says why the spare does not follow, and with "0.8" nothing changes', async () => {
+test("in parts the start says why the spare does not follow", async () => {
   const inParts = await start("parts", "teams.js", {}, "--parts", "2");
   await inParts.parent.until(/holds only the code, because it cannot know which part it will replace/, "stderr");
   await inParts.parent.kill("SIGTERM");
-
-  folder.write("older.js", source("0.8"));
-  const { parent, status } = await start("older", "older.js");
-  const [, pid] = await parent.until(/a spare process is ready.*?(\d+)/, "stderr");
-  assert.equal((await status()).spare, undefined);
-  if (process.platform === "linux") assert.doesNotMatch(readFileSync(`/proc/${pid}/environ`, "utf8"), /"expected"/);
-  await parent.kill("SIGTERM");
 });

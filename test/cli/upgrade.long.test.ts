@@ -8,7 +8,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { firstScript } from "../lib/services.ts";
 import { call, Folder, type Started, servicesModule } from "../lib/harness.ts";
 
@@ -226,30 +225,32 @@ test("upgrade asks for --dry-run, and for a directory of ours", async () => {
   assert.equal((await folder.run("upgrade", "--dry-run", "nowhere", "bank.ts")).code, exitCode.usage);
 });
 
-test('after a version was taken back, the dry run refuses that `upgraded` runs again, or warns before "0.7"', async () => {
+test("after a version was taken back, the dry run refuses that `upgraded` runs again, or warns if that is allowed", async () => {
   const folder = new Folder();
   const runOnce = async (version: number, ...options: string[]): Promise<void> => {
     const node = folder.start(["run", write(version), "--name", "bank", "--data", "data", "--http", "0", ...options]);
     await node.url();
     await node.kill("SIGTERM");
   };
-  const write = (version: number, defaults = newestDefaults): string => {
+  const write = (version: number): string => {
     folder.write(
       "sum.ts",
       `import { app, Service } from "maceken";
       class Bank extends Service { sum = 5; upgraded() { this.sum *= 100; } }
-      export default app({ version: ${version}, defaults: "${defaults}" }).service("bank", () => new Bank());`,
+      export default app({ version: ${version} }).service("bank", () => new Bank());`,
     );
     return "sum.ts";
   };
-  const dryRun = (defaults?: string) => folder.run("upgrade", "--dry-run", "data", write(2, defaults));
+  const dryRun = (...options: string[]) => folder.run("upgrade", "--dry-run", "data", write(2), ...options);
   await runOnce(1);
-  assert.doesNotMatch((await dryRun("0.6")).stdout, /WARNING/);
+  assert.doesNotMatch((await dryRun()).stdout, /WARNING/);
   await runOnce(2);
   await runOnce(1, "--take-back");
-  assert.match((await dryRun()).stderr, /MK_UPGRADE_REPEATED/);
+  const { stderr } = await dryRun();
+  assert.match(stderr, /MK_UPGRADE_REPEATED/);
+  const [, consent] = /--repeat-upgrade (\d\S*Z)/.exec(stderr)!;
   assert.match(
-    (await dryRun("0.6")).stdout,
+    (await dryRun("--repeat-upgrade", consent!)).stdout,
     /\n\nWARNING: upgraded\(1\) RUNS A SECOND TIME.*\n.*\n +bank\.sum: 500 -> 50000\n.*\n$/,
   );
 });

@@ -1,7 +1,6 @@
 /** A key with one named timer, on a kernel whose deployments change the timer's schedule. */
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Messages, type Schedule, Service } from "#maceken/index.js";
-import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 /** When the key learns of an edit: when its old timer fires, in a read right after the deployment, in `upgraded`, or without a deployment. */
@@ -39,13 +38,11 @@ const key = nameOfPath(["plans", "a"]);
 
 export class Billing {
   readonly node: KernelOnFiles;
-  readonly #defaults: TestDefaults;
   #version = 1;
   #now: number;
 
-  constructor(start: number, schedule: Schedule, sleeps: boolean, defaults: TestDefaults = newestDefaults) {
+  constructor(start: number, schedule: Schedule, sleeps: boolean) {
     deployed = { schedule, way: "idle" };
-    this.#defaults = defaults;
     this.node = new KernelOnFiles(this.#app(), { sleepsNow: () => sleeps });
     this.#now = this.node.kernel.clock.now;
     this.passUntil(start);
@@ -53,7 +50,7 @@ export class Billing {
   }
 
   #app(): unknown {
-    return app({ version: this.#version, defaults: this.#defaults }).keyed("plans/:id", BilledPlan);
+    return app({ version: this.#version }).keyed("plans/:id", BilledPlan);
   }
 
   get bills(): number[] {

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, type EffectContext, type Messages, Service, startNode } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { JobNode } from "./effect-grace.ts";
 
@@ -31,7 +30,7 @@ describe("startNode", () => {
   after(() => rmSync(root, { recursive: true, force: true }));
 
   /** Each try goes on until the test ends it. */
-  function setUp(defaults: "0.8" | typeof newestDefaults = newestDefaults) {
+  function setUp() {
     const tries: string[] = [];
     const running = new Map<string, () => void>();
     const notes: string[] = [];
@@ -40,7 +39,7 @@ describe("startNode", () => {
       return new Promise((resolve) => running.set(id, resolve));
     };
     const effects = { work: effect(work, { timeoutMs: Infinity }) };
-    const jobs = app({ version: 1, defaults })
+    const jobs = app({ version: 1 })
       .keyed(() => new Job())
       .outside(effects);
     const data = mkdtempSync(join(root, "data-"));
@@ -93,9 +92,9 @@ describe("startNode", () => {
     assert.deepEqual(cutOff(), ["this process has cut off 1 running effect"]);
   });
 
-  test('with "0.8", a stop neither waits nor warns', async () => {
-    const { start, cutOff } = setUp("0.8");
-    const { node, begin } = await start();
+  test("with a grace of 0, a stop neither waits nor warns", async () => {
+    const { start, cutOff } = setUp();
+    const { node, begin } = await start({ effectGraceMs: 0 });
     await begin("a");
     const beganMs = performance.now();
     await node.stop();

@@ -4,12 +4,11 @@ import { existsSync, mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { client } from "maceken";
-import { newestDefaults } from "../lib/defaults.ts";
 import { freePort } from "../lib/free-ports.ts";
 import { Folder, type Started } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 
-const source = (version: number, defaults: string): string => `import { appendFileSync } from "node:fs";
+const source = (version: number): string => `import { appendFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service } from "maceken";
 async function work({ signal }, id, ms) {
@@ -38,7 +37,7 @@ export class Job extends Service {
     this.done = true;
   }
 }
-export default app({ version: ${version}, defaults: "${defaults}" }).keyed("jobs/:id", Job).outside(effects);
+export default app({ version: ${version} }).keyed("jobs/:id", Job).outside(effects);
 `;
 
 interface Job {
@@ -52,14 +51,12 @@ export class JobNode {
   url = "";
   readonly #all: Started[] = [];
   readonly #shape: readonly string[];
-  readonly #defaults: string;
   #version = 0;
   #jobs = 0;
 
   /** `shape`: the options of `maceken run` that say where the data are, and which processes there are. */
-  constructor(shape: readonly string[], defaults: string = newestDefaults) {
+  constructor(shape: readonly string[]) {
     this.#shape = shape;
-    this.#defaults = defaults;
   }
 
   /** The process that was started last. It may not be ready. */
@@ -76,7 +73,7 @@ export class JobNode {
     const file = `jobs-${++this.#version}.js`;
     const keepsPort = this.url !== "" && !this.#shape.includes("--log");
     const port = keepsPort ? new URL(this.url).port : String(await freePort());
-    this.folder.write(file, source(this.#version, this.#defaults));
+    this.folder.write(file, source(this.#version));
     const args = ["run", file, "--name", "jobs", "--http", port, ...this.#shape, ...more];
     const started = this.folder.start(args, { TMPDIR: mkdtempSync(join(this.folder.path, "tmp-")) });
     this.#all.push(started);

@@ -95,13 +95,6 @@ for (const sleeps of [false, true])
       shop.deploy({ ...marking, repeatUpgrade: assertRefused(shop, marking) });
       assert.deepEqual([shop.call("a", "show").price, shop.call("b", "show").price], [1_200, 1_200]);
     });
-
-    it("an app with earlier defaults starts, and gets a warning", () => {
-      const earlier = release(2, toCents, { options: 'defaults: "0.6"' });
-      const shop = shopAfter(release(1), earlier, back(1), earlier);
-      assert.match(shop.notes("warn").join(), /upgraded\(1\) of Order runs .* a second time/);
-      assert.equal(shop.call("a", "show").price, 120_000);
-    });
   });
 
 it("named services, keys without a kind and inherited steps count", () => {

@@ -66,17 +66,3 @@ test("the firings that were due while the node was down come once", () => {
     assertBills(billing, bills);
   }
 });
-
-test("with earlier defaults, the new schedule starts from now, and a warning names the harm", () => {
-  for (const [to, time, way, bills, warning] of [
-    ["0 7 1 * *", "01-11T00:00", "idle", "01-01T06:00 02-01T06:00 02-01T07:00", /"bill" .* twice/],
-    ["0 5 1 * *", "02-01T05:30", "read", "01-01T06:00 03-01T05:00", /"bill" .* loses a firing, because/],
-    ["0 7 1 * *", "01-11T00:00", "read", "01-01T06:00 02-01T07:00", /^$/],
-  ] as const) {
-    const billing = new Billing(at("01-01T00:00"), scheduleOf("0 6 1 * *"), false, "0.6");
-    billing.passUntil(at(time));
-    billing.edit(scheduleOf(to), way);
-    assertBills(billing, bills);
-    assert.match(billing.node.notes.flatMap(({ level, message }) => (level === "warn" ? message : [])).join(), warning);
-  }
-});

@@ -74,7 +74,7 @@ test("an order that an operator cancels is refunded, and billing refuses a field
   await deployShop();
 });
 
-test("a caller that is rolled back too far is refused, or warned with older defaults, and its held call goes on when the method returns", async (context) => {
+test("a caller that is rolled back too far is refused, or warned if it accepts the loss, and its held call goes on when the method returns", async (context) => {
   context.after(() => project.close());
   const deployShop = () => project.type(commandWith("run shop.ts"));
   const dryRun = commandWith("upgrade --dry-run");
@@ -88,7 +88,7 @@ test("a caller that is rolled back too far is refused, or warned with older defa
   await project.close();
   project.save("shop.ts", "await invoice(this.id).charge({ cents });", "");
   await project.type(`! ${dryRun} # 1 held call waits for a callee in code that has changed … Leave the old method`);
-  await project.type(`sed -i 's/defaults: "[0-9.]*"/defaults: "0.8"/' shop.ts`);
+  await project.type(`sed -i 's/app({/& missingMethods: "dead-letters",/' shop.ts`);
   await project.type(`! ${dryRun} # held calls wait at an await that this code lacks … deploy their method again`);
   await deployShop();
   await project.rollBillingBack();

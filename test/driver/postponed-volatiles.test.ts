@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { programExports } from "../lib/program-version.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
@@ -128,7 +127,6 @@ test("a function that throws costs only the messages of its key, and is tried ag
 });
 
 for (const [name, edit] of Object.entries<Edit>({
-  "older defaults": [`"${newestDefaults}"`, '"0.6"'],
   "keys that never sleep": [':id", Crate', ':id", Crate, { sleep: false }'],
   "computed fields inside a key": ["/* members */", "label = new Label();"],
 }))

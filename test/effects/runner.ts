@@ -1,5 +1,4 @@
 /** The queues and the runner of effects without a node: a table of effects whose turns are durable at once, and a clock that the test moves. */
-import { firstDefaults } from "#maceken/service/defaults.js";
 import { setImmediate as nextRound } from "node:timers/promises";
 import type { Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -65,7 +64,7 @@ export function runnerOf(
     durable: 0,
     lastId: 0,
     clock,
-    options: { app: { effects, defaults: firstDefaults }, durable: false, part: ports.part },
+    options: { app: { effects }, durable: false, part: ports.part },
     mayRunTurns: true,
     limits: defaultLimits,
     ledger: new RunLedger(),

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld, codeOf, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -57,34 +56,31 @@ function repeatUpgrade(a: TestNode, to: string): void {
 }
 
 describe("An older version that is told to go on", () => {
-  for (const defaults of ["0.6", newestDefaults])
-    it(`has all that it knows, loses the services that it does not have, and says so; the newer one can come again (${defaults})`, () => {
-      const [older, newer] = [v1, v2].map((text) => text.replace(newestDefaults, defaults)) as [string, string];
-      const a = running(older, newer);
-      a.call("bank.put", ["bob", 8]);
-      a.test.pass(2_500);
-      const waiting = a.ask("audit.later", [60_000]);
-      a.test.pass(50);
-      for (const round of [1, 2]) {
-        back(a, older);
-        assert.deepEqual(a.value("bank.read"), [
-          ["ann", 5],
-          ["bob", 8],
-        ]);
-        assert.equal(codeOf(a.call("audit.later", [1])), "MK_SERVICE_UNKNOWN");
-        assert.match(notes(a), /taken back from version 2 to 1/);
-        assert.match(notes(a), /the service audit of version 2 is deleted/);
-        assert.match(notes(a), /moved to the dead letters: timer audit\.report \(the service is removed\)/);
-        a.restart();
-        if (defaults === "0.6") a.restart({ app: programVersion(newer) });
-        else repeatUpgrade(a, newer);
-        assert.deepEqual([bank(a).upgrades, bank(a).from], [round + 1, 1], "upgraded runs again");
-        assert.deepEqual([...bank(a).limits], [["ann", 50]], "what the newer version had stored is still there");
-        assert.equal(a.service<any>("audit").reports.length, 1, "its own services begin anew");
-        a.node.notes.length = 0;
-      }
-      assert.equal(codeOf(a.answerOf(waiting)!), "MK_PARKED", "who waits for a service that is lost is told");
-    });
+  it("has all that it knows, loses the services that it does not have, and says so; the newer one can come again", () => {
+    const a = running(v1, v2);
+    a.call("bank.put", ["bob", 8]);
+    a.test.pass(2_500);
+    const waiting = a.ask("audit.later", [60_000]);
+    a.test.pass(50);
+    for (const round of [1, 2]) {
+      back(a, v1);
+      assert.deepEqual(a.value("bank.read"), [
+        ["ann", 5],
+        ["bob", 8],
+      ]);
+      assert.equal(codeOf(a.call("audit.later", [1])), "MK_SERVICE_UNKNOWN");
+      assert.match(notes(a), /taken back from version 2 to 1/);
+      assert.match(notes(a), /the service audit of version 2 is deleted/);
+      assert.match(notes(a), /moved to the dead letters: timer audit\.report \(the service is removed\)/);
+      a.restart();
+      repeatUpgrade(a, v2);
+      assert.deepEqual([bank(a).upgrades, bank(a).from], [round + 1, 1], "upgraded runs again");
+      assert.deepEqual([...bank(a).limits], [["ann", 50]], "what the newer version had stored is still there");
+      assert.equal(a.service<any>("audit").reports.length, 1, "its own services begin anew");
+      a.node.notes.length = 0;
+    }
+    assert.equal(codeOf(a.answerOf(waiting)!), "MK_PARKED", "who waits for a service that is lost is told");
+  });
 
   it("does not run if it was not told to, and is an ordinary start where it is not older", () => {
     const a = running(v1, v2);

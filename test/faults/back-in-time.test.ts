@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
-import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -55,8 +54,7 @@ class Desk extends Service {
   }
 }
 const desk = (node: string): Ref<Desk> => ref<Desk>(`${node}/desk` as "b/desk");
-const deskApp = (defaults: TestDefaults = newestDefaults) =>
-  app({ version: 1, defaults }).service("desk", () => new Desk());
+const deskApp = () => app({ version: 1 }).service("desk", () => new Desk());
 
 interface Pair {
   readonly test: TestWorld;
@@ -65,11 +63,11 @@ interface Pair {
 }
 
 /** `isTimed`: incarnations say when they began, as since 0.3.0. */
-function pair(dialler: "a" | "b" | "both" = "a", isTimed = false, defaults?: TestDefaults): Pair {
+function pair(dialler: "a" | "b" | "both" = "a", isTimed = false): Pair {
   const test = new TestWorld();
   if (isTimed) test.world.incarnationClock = () => test.world.nowMs;
-  const a = test.node("a", deskApp(defaults), dialler === "b" ? [] : ["b"]);
-  const b = test.node("b", deskApp(defaults), dialler === "a" ? [] : ["a"]);
+  const a = test.node("a", deskApp(), dialler === "b" ? [] : ["b"]);
+  const b = test.node("b", deskApp(), dialler === "a" ? [] : ["a"]);
   test.pass(500);
   return { test, a, b };
 }
@@ -347,16 +345,18 @@ describe("put back by hand", () => {
 
 describe("a new incarnation", () => {
   for (const dialler of ["a", "b", "both"] as const) {
-    it(`F12: of a restored node under "0.8": both begin anew, who waits is told on both sides, once (${dialler} dials)`, () => {
+    it(`F12: of a restored node: both begin anew, who waits for a lost call is told on both sides, once (${dialler} dials)`, () => {
       for (const snapshots of [false, true]) {
-        const both = pair(dialler, false, "0.8");
+        const both = pair(dialler);
         const { test, a, b } = both;
         flows(both, "first");
         b.call("desk.ask", ["a", "keep", "of b"]);
-        a.call("desk.ask", ["b", "keep", "of a"]);
         test.pass(500);
         if (snapshots) test.world.takeSnapshot(b.node);
         const backup = test.world.copyDisk(b.node);
+        // The backup lacks the answer to one call, and the request of the other.
+        a.call("desk.release");
+        a.call("desk.ask", ["b", "keep", "of a"]);
         flows(both, "lost");
         test.world.crash(b.node, "none");
         b.node.staysDown = true;

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Supervised } from "../lib/supervised.ts";
 
 const shop = `import { appOf, FaultyCounter } from "./services.ts";
@@ -101,15 +100,12 @@ class Shop extends Service {
     try { globalThis[Symbol.for("maceken.turn.1")].turn.host.heap.begin(); } catch {}
   }
 }
-export default app({ version: 1, defaults: process.env.DEFAULTS }).service("shop", () => new Shop());
+export default app({ version: 1 }).service("shop", () => new Shop());
 `;
 
-for (const [method, DEFAULTS, MACEKEN_FATAL_ASSERTIONS] of [
-  ["trip", newestDefaults, "0"],
-  ["tripLater", "0.6", "1"],
-] as const)
+for (const method of ["trip", "tripLater"])
   test(`F17: an input that trips an assertion ends the process until it is parked: ${method}`, async () => {
-    const node = await Supervised.start(tripping, { DEFAULTS, MACEKEN_FATAL_ASSERTIONS });
+    const node = await Supervised.start(tripping);
     await node.until("an answer", () => node.ask("k1", method));
     const letter = await node.until("the dead letter", async () => (await node.letters())[0]);
     assert.deepEqual([letter.what, letter.attempts], ["shop.trip", 5]);

@@ -3,13 +3,12 @@
  * the turn log, two and three crashes deep and in other orders of events; then storms drawn by lot. Knows no time but its caller's.
  */
 import { seededChance } from "#maceken/sim/time/choices.js";
-import type { TestDefaults } from "../lib/defaults.ts";
 import { crashesOfEachKind, departuresOf, explore, type Depth } from "./exhaustive.ts";
 import { run, type Counts } from "./run.ts";
 import type { Scenario, Suite } from "./scenario.ts";
 import { stormPlan, type StormOptions } from "./storm.ts";
 import { sleepingSuite, suites, workerSuite } from "./suites.ts";
-import { defaultsSuffix, runTrial, splitDefaults, trialName, trialNamed, type Trial } from "./trial.ts";
+import { runTrial, trialName, trialNamed, type Trial } from "./trial.ts";
 
 /** What was being tried when it was found, and what was found. */
 export class Found extends Error {
@@ -31,7 +30,6 @@ export interface PartCount {
 
 export interface Going {
   readonly suite: Suite;
-  readonly defaults: TestDefaults;
   readonly counts: Counts;
   readonly parts: Map<string, PartCount>;
   readonly seed: number;
@@ -51,11 +49,11 @@ function trying(what: () => string, action: () => void): void {
 
 function inPart(
   part: string,
-  { suite, defaults, counts, parts, goOn }: Going,
+  { suite, counts, parts, goOn }: Going,
   isSample: boolean,
   action: (goOn: () => boolean) => void,
 ): void {
-  const name = suite.prefix + part + defaultsSuffix(defaults);
+  const name = suite.prefix + part;
   const before = counts.crashes;
   let runs = 0;
   let wasCut = false;
@@ -102,25 +100,25 @@ function exploreAll(
   });
 }
 
-function plain({ defaults }: Going, scenarios: readonly Scenario[]): Trial[] {
-  return scenarios.map((scenario) => ({ scenario, defaults, logged: false, strikes: [], departure: undefined }));
+function plain(scenarios: readonly Scenario[]): Trial[] {
+  return scenarios.map((scenario) => ({ scenario, logged: false, strikes: [], departure: undefined }));
 }
 
-function logged(going: Going, scenarios: readonly Scenario[]): Trial[] {
-  return plain(going, scenarios).map((trial) => ({ ...trial, logged: true }));
+function logged(scenarios: readonly Scenario[]): Trial[] {
+  return plain(scenarios).map((trial) => ({ ...trial, logged: true }));
 }
 
 export function everySingle(going: Going, oneIn = 1): void {
-  exploreAll("one crash", plain(going, going.suite.scenarios), { strikes: 1, window: 0, oneIn }, going);
+  exploreAll("one crash", plain(going.suite.scenarios), { strikes: 1, window: 0, oneIn }, going);
 }
 
 /** Nodes that lose their past, a crash at every boundary around it. */
 export function everyIncarnation(going: Going, oneIn = 1): void {
-  exploreAll("new incarnations", plain(going, going.suite.ofIncarnations), { strikes: 1, window: 0, oneIn }, going);
+  exploreAll("new incarnations", plain(going.suite.ofIncarnations), { strikes: 1, window: 0, oneIn }, going);
 }
 
 export function everySingleLogged(going: Going, oneIn = 1): void {
-  exploreAll("one crash, turn log", logged(going, going.suite.scenarios), { strikes: 1, window: 0, oneIn }, going);
+  exploreAll("one crash, turn log", logged(going.suite.scenarios), { strikes: 1, window: 0, oneIn }, going);
 }
 
 /** A sample of the single crashes can miss a rare kind of boundary, such as the rename of the manifest. This part has each kind. */
@@ -129,52 +127,52 @@ function everyKindLogged(going: Going): void {
   let trials: Trial[] = [];
   trying(
     () => part,
-    () => (trials = crashesOfEachKind(logged(going, going.suite.scenarios), going.counts)),
+    () => (trials = crashesOfEachKind(logged(going.suite.scenarios), going.counts)),
   );
   exploreAll(part, trials, { strikes: 0, window: 0, oneIn: 1 }, going, true);
 }
 
 /** Two crashes: the second in the recovery from the first, or soon after. */
 export function pairs(going: Going, oneIn = 1): void {
-  exploreAll("two crashes", plain(going, going.suite.scenarios), { strikes: 2, window: 30, oneIn }, going);
+  exploreAll("two crashes", plain(going.suite.scenarios), { strikes: 2, window: 30, oneIn }, going);
 }
 
 export function pairsLogged(going: Going, oneIn = 1): void {
-  exploreAll("two crashes, turn log", logged(going, going.suite.scenarios), { strikes: 2, window: 40, oneIn }, going);
+  exploreAll("two crashes, turn log", logged(going.suite.scenarios), { strikes: 2, window: 40, oneIn }, going);
 }
 
 export function pairsOfIncarnations(going: Going, oneIn = 1): void {
   exploreAll(
     "new incarnations, two crashes",
-    plain(going, going.suite.ofIncarnations),
+    plain(going.suite.ofIncarnations),
     { strikes: 2, window: 30, oneIn },
     going,
   );
 }
 
 export function triples(going: Going, oneIn = 1): void {
-  exploreAll("three crashes", plain(going, going.suite.scenarios), { strikes: 3, window: 20, oneIn }, going);
+  exploreAll("three crashes", plain(going.suite.scenarios), { strikes: 3, window: 20, oneIn }, going);
 }
 
 export function triplesLogged(going: Going, oneIn = 1): void {
-  exploreAll("three crashes, turn log", logged(going, going.suite.scenarios), { strikes: 3, window: 30, oneIn }, going);
+  exploreAll("three crashes, turn log", logged(going.suite.scenarios), { strikes: 3, window: 30, oneIn }, going);
 }
 
 /** Each fault of transport and disk, once in a run. */
 export function everyFault(going: Going): void {
-  depart("a fault, no crash", [...plain(going, going.suite.faulty), ...logged(going, going.suite.faulty)], going, 0, 1);
+  depart("a fault, no crash", [...plain(going.suite.faulty), ...logged(going.suite.faulty)], going, 0, 1);
 }
 
 /** Each order of events that departs from the first one once. */
 export function everyOrder(going: Going, oneIn = 1): void {
-  depart("another order, no crash", plain(going, going.suite.scenarios), going, 0, oneIn);
+  depart("another order, no crash", plain(going.suite.scenarios), going, 0, oneIn);
 }
 
 /** The same with a crash in each. */
 export function crashesInOtherOrders(going: Going, oneIn = 1): void {
   depart(
     "one crash in another order",
-    [...plain(going, going.suite.faulty), ...logged(going, going.suite.faulty), ...plain(going, going.suite.scenarios)],
+    [...plain(going.suite.faulty), ...logged(going.suite.faulty), ...plain(going.suite.scenarios)],
     going,
     1,
     oneIn,
@@ -209,7 +207,6 @@ function depart(part: string, from: readonly Trial[], going: Going, strikes: 0 |
 /** One storm: a scenario, and crashes in it, by its seed. */
 function storm(
   { prefix, ofIncarnations, storm: draw }: Suite,
-  defaults: TestDefaults,
   seed: number,
   counts: Counts,
   tell?: (line: string) => void,
@@ -225,8 +222,8 @@ function storm(
     seed % 6 === 0 && ofIncarnations.length > 0 ? ofIncarnations[below(ofIncarnations.length)] : undefined;
   const plan = stormPlan(seed, renewal === undefined ? options : { ...options, logged: false });
   trying(
-    () => `${prefix}storm ${seed}${defaultsSuffix(defaults)}`,
-    () => run(renewal ?? draw(seed), { ...plan, defaults, ...(tell === undefined ? {} : { tell }) }, counts),
+    () => `${prefix}storm ${seed}`,
+    () => run(renewal ?? draw(seed), { ...plan, ...(tell === undefined ? {} : { tell }) }, counts),
   );
 }
 
@@ -237,16 +234,15 @@ export function storms(going: Going): void {
     share: { index, of },
   } = going;
   inPart("storms", going, true, (goOn) => {
-    for (let next = seed + index; goOn(); next += of) storm(going.suite, going.defaults, next, counts);
+    for (let next = seed + index; goOn(); next += of) storm(going.suite, next, counts);
   });
 }
 
 /** What a violation is found by, once more. Errors: a name that is none. */
 export function again(name: string, counts: Counts, tell: (line: string) => void): void {
-  const { rest, defaults } = splitDefaults(name);
-  const [, prefix, number] = /^(.*)storm (\d+)$/.exec(rest) ?? [];
+  const [, prefix, number] = /^(.*)storm (\d+)$/.exec(name) ?? [];
   const suite = suites.find((each) => each.prefix === prefix);
-  if (suite !== undefined) return storm(suite, defaults, Number(number), counts, tell);
+  if (suite !== undefined) return storm(suite, Number(number), counts, tell);
   const trial = trialNamed(name);
   trying(
     () => name,

@@ -1,13 +1,12 @@
 /** The samples of `npm run campaign -- crashpoints` that are among the tests, and what each must have met. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TestDefaults } from "../lib/defaults.ts";
 import { seed } from "../lib/seed.ts";
 import { campaign, type Going, type PartCount, sleepingCampaign } from "./campaign-run.ts";
 import { noCounts } from "./run.ts";
 import { sleepingScenarios } from "./sleeping/scenarios.ts";
 import { sleepingSuite } from "./suites.ts";
-import { defaultsSuffix, runTrial, trialName } from "./trial.ts";
+import { runTrial, trialName } from "./trial.ts";
 
 /** What a sample must have done, so that a campaign fails if it no longer gets there. */
 interface Coverage {
@@ -121,18 +120,18 @@ const ofSleeping: Coverage = {
 /** Of a half. */
 const points = 5_000;
 
-export function describeCrashPoints(defaults: TestDefaults): void {
+export function describeCrashPoints(): void {
   for (const half of [0, 1] as const)
     test(`crash points: every boundary, every outcome, crashes in recoveries, storms; half ${half + 1}`, () =>
-      sampleHalf(half, defaults));
+      sampleHalf(half));
 
   test("crash points of sleeping keys: sweeps, visits, the write buffer, merges and direct calls", () =>
-    sampleSleeping(defaults));
+    sampleSleeping());
 
   test("each scenario with sleeping keys meets what it was written for, on both disks", () => {
     for (const scenario of sleepingScenarios)
       for (const logged of [false, true]) {
-        const trial = { scenario, defaults, logged, strikes: [], departure: undefined };
+        const trial = { scenario, logged, strikes: [], departure: undefined };
         const counts = noCounts();
         runTrial(trial, counts, { comparesStates: true });
         for (const event of scenario.meets) assert.ok(counts.seen.has(event), `${trialName(trial)}: no ${event}`);
@@ -140,12 +139,12 @@ export function describeCrashPoints(defaults: TestDefaults): void {
   });
 }
 
-function sampleHalf(index: 0 | 1, defaults: TestDefaults): void {
+function sampleHalf(index: 0 | 1): void {
   const sample = { logged: 24, pairs: 30, pairsLogged: 200, triples: 50, orders: 20 };
-  runSample(ofWorkers, defaults, { index, of: 2 }, (going) => campaign(points, sample, going));
+  runSample(ofWorkers, { index, of: 2 }, (going) => campaign(points, sample, going));
 }
 
-function sampleSleeping(defaults: TestDefaults): void {
+function sampleSleeping(): void {
   const sample = {
     logged: 40,
     pairs: 20,
@@ -156,19 +155,14 @@ function sampleSleeping(defaults: TestDefaults): void {
     crashesInOtherOrders: 16,
     stormPoints: 400,
   };
-  runSample(ofSleeping, defaults, { index: 0, of: 1 }, (going) => sleepingCampaign(Infinity, sample, going));
+  runSample(ofSleeping, { index: 0, of: 1 }, (going) => sleepingCampaign(Infinity, sample, going));
 }
 
-function runSample(
-  coverage: Coverage,
-  defaults: TestDefaults,
-  share: Going["share"],
-  run: (going: Omit<Going, "suite">) => void,
-): void {
+function runSample(coverage: Coverage, share: Going["share"], run: (going: Omit<Going, "suite">) => void): void {
   console.log(`# crash points: MACEKEN_SEED=${seed}`);
   const counts = noCounts();
   const parts = new Map<string, PartCount>();
-  run({ defaults, counts, parts, seed, share, goOn: () => true });
+  run({ counts, parts, seed, share, goOn: () => true });
   const list = (map: ReadonlyMap<string, number>): string =>
     [...map].map(([what, count]) => `${what} ${count}`).join(", ");
   console.log(
@@ -176,9 +170,8 @@ function runSample(
   );
   console.log(`# before ${list(counts.byKind)}`);
   console.log(`# on the way ${list(counts.seen)}`);
-  const countOf = (part: string): PartCount | undefined => parts.get(part + defaultsSuffix(defaults));
-  for (const part of coverage.wholeParts) assert.ok(countOf(part)?.isWhole, `${part} was cut off`);
-  for (const part of coverage.sampledParts) assert.ok((countOf(part)?.crashes ?? 0) > 0, `no crash of: ${part}`);
+  for (const part of coverage.wholeParts) assert.ok(parts.get(part)?.isWhole, `${part} was cut off`);
+  for (const part of coverage.sampledParts) assert.ok((parts.get(part)?.crashes ?? 0) > 0, `no crash of: ${part}`);
   for (const what of coverage.boundaries) assert.ok((counts.byKind.get(what) ?? 0) > 0, `no crash before ${what}`);
   for (const what of coverage.events) assert.ok((counts.seen.get(what) ?? 0) > 0, `${what} were not met`);
 }

@@ -1,5 +1,4 @@
 /** One process of `npm run campaign -- crashpoints`: does its share, and says over IPC how far it is and what it found. Told everything by one JSON argument. */
-import { weightedDefaults } from "../lib/defaults.ts";
 import { all, allOfSleeping, campaign, Found, type Going, type PartCount, sleepingCampaign } from "./campaign-run.ts";
 import { noCounts } from "./run.ts";
 
@@ -51,7 +50,7 @@ const tally = (): Tally => ({
   parts: [...parts],
 });
 try {
-  const going: Omit<Going, "suite" | "defaults"> = {
+  const going: Omit<Going, "suite"> = {
     counts,
     parts,
     seed,
@@ -67,12 +66,8 @@ try {
       return true;
     },
   };
-  for (const defaults of new Set(weightedDefaults)) {
-    const weight = weightedDefaults.filter((each) => each === defaults).length / weightedDefaults.length;
-    const end = counts.crashes + Math.ceil(points * weight);
-    sleepingCampaign(Math.ceil(points * weight * sleepingShare), allOfSleeping, { ...going, defaults });
-    campaign(end - counts.crashes, all, { ...going, defaults });
-  }
+  sleepingCampaign(Math.ceil(points * sleepingShare), allOfSleeping, going);
+  campaign(points - counts.crashes, all, going);
   await say({ kind: "done", tally: tally() });
 } catch (error) {
   const { trying } = error instanceof Found ? error : { trying: undefined };

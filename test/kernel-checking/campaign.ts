@@ -8,8 +8,7 @@ import { noCounts } from "./run.ts";
 const { points, seed, workers, replay } = campaignOptions({
   command: "npm run campaign -- crashpoints",
   about: `Crashes simulated kernels between any two effects and disk operations, with every possible content of the disk afterwards. After each crash
-the run continues to its end, and the invariants K1 to K10 of ARCHITECTURE.md must hold all the time. Most crashes are of apps with the
-newest \`defaults\`, and each older setting gets a share, also an app without one.`,
+the run continues to its end, and the invariants K1 to K10 of ARCHITECTURE.md must hold all the time.`,
   options: {
     points: { default: 1_000_000, help: "how many crashes" },
     seed: { default: randomSeed() % 1_000_000, help: "chooses among the crashes that are too many to try" },

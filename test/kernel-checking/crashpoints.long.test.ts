@@ -5,28 +5,18 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { again } from "./campaign-run.ts";
 import { describeCrashPoints } from "./campaign-sample.ts";
 import { noCounts } from "./run.ts";
 import { trialName, trialNamed } from "./trial.ts";
 
-describeCrashPoints(newestDefaults);
+describeCrashPoints();
 
 test("a run has a name, by which it is run again in the same way", () => {
   const name = "snapshots, turn log, choice 3.1, crash 40.1, crash 52.0";
-  const older = `${name}, defaults none`;
-  for (const each of [name, older, `${name}, defaults 0.7`]) assert.equal(trialName(trialNamed(each)), each);
-  assert.deepEqual([trialNamed(name).defaults, trialNamed(older).defaults], [newestDefaults, noDefaults]);
+  assert.equal(trialName(trialNamed(name)), name);
   assert.throws(() => trialNamed("no such scenario"), /no scenario/);
-  for (const each of [
-    name,
-    older,
-    "storm 7",
-    "storm 7, defaults 0.6",
-    "merges, turn log, crash 90.1",
-    "sleeping: storm 2",
-  ]) {
+  for (const each of [name, "storm 7", "merges, turn log, crash 90.1", "sleeping: storm 2"]) {
     const tell = (): string => {
       const lines: string[] = [];
       again(each, noCounts(), (line) => void lines.push(line));

@@ -7,7 +7,6 @@ import { frameType } from "#maceken/protocol/frame.js";
 import { isSortedFile } from "#maceken/log/disk/file-names.js";
 import { manifestName } from "#maceken/log/disk/manifest.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
-import type { TestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
@@ -19,11 +18,11 @@ import { checkIncarnations } from "./incarnations.ts";
 import { Past } from "./past.ts";
 import { checkEnd } from "./expected.ts";
 import type { Scenario } from "./scenario.ts";
-import { bankAppWith } from "./sleeping/bank.ts";
+import { bankApp } from "./sleeping/bank.ts";
 import { SleepWatch } from "./sleeping/sleep-watch.ts";
 import { Teller } from "./sleeping/teller.ts";
 import { hold, Violation, Witness, type WitnessOptions } from "./witness.ts";
-import { code, killed, trouble, workerAppWith } from "./worker.ts";
+import { code, killed, trouble, workerApp } from "./worker.ts";
 
 /** A boundary at which a process can die. */
 export interface Boundary {
@@ -46,8 +45,6 @@ export interface Plan extends Pick<WitnessOptions, "comparesStates" | "textBefor
   happens(oneIn: number, what: string): boolean;
   /** Told of everything that happens. */
   tell?(line: string): void;
-  /** The setting of every node's app. */
-  readonly defaults: TestDefaults;
   /** On the real turn log. */
   readonly logged: boolean;
   /** Only on the real turn log. */
@@ -141,7 +138,7 @@ class Run {
     this.#tellers = scenario.sleep?.tellers.map((script) => new Teller(world, script, sleep!)) ?? [];
     this.#clients = [...this.#workerClients, ...this.#tellers];
     this.#blocksRefused = scenario.scarceBlocks ?? 0;
-    const app = sleep === undefined ? workerAppWith(plan.defaults) : bankAppWith(plan.defaults);
+    const app = sleep === undefined ? workerApp : bankApp;
     for (const { name, dials, limits } of scenario.nodes) {
       const logged = plan.logged
         ? new LoggedDisk({

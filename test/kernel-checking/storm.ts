@@ -157,7 +157,7 @@ export interface StormOptions {
   readonly comparesStates: boolean;
 }
 
-export function stormPlan(seed: number, { logged, oneIn, most, comparesStates }: StormOptions): Omit<Plan, "defaults"> {
+export function stormPlan(seed: number, { logged, oneIn, most, comparesStates }: StormOptions): Plan {
   const below = seededChance(seed);
   let left = most;
   // In some runs crashes come in bursts: in the recovery from one the next is likely.

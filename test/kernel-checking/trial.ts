@@ -3,7 +3,6 @@
  * something else than the first is taken. Has a name, by which it is run again.
  */
 import { seededChance } from "#maceken/sim/time/choices.js";
-import { newestDefaults, olderDefaults, type TestDefaults } from "../lib/defaults.ts";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import { outcomeCount, outcomesOf } from "./outcomes.ts";
 import { run, type Boundary, type Counts, type Plan } from "./run.ts";
@@ -24,7 +23,6 @@ export interface Departure {
 
 export interface Trial {
   readonly scenario: Scenario;
-  readonly defaults: TestDefaults;
   /** On the real turn log. */
   readonly logged: boolean;
   readonly strikes: readonly Strike[];
@@ -43,36 +41,19 @@ export interface Met {
   readonly texts: { readonly node: string; readonly turn: number; readonly text: string; readonly before: number }[];
 }
 
-/** The end of the name of a run, or of a part of a campaign. It is empty for the newest setting. */
-export function defaultsSuffix(defaults: TestDefaults): string {
-  return defaults === newestDefaults ? "" : `, defaults ${defaults ?? "none"}`;
-}
-
-/** Returns the setting that the name ends with, and the rest of the name. */
-export function splitDefaults(name: string): { readonly rest: string; readonly defaults: TestDefaults } {
-  for (const defaults of olderDefaults) {
-    const suffix = defaultsSuffix(defaults);
-    if (name.endsWith(suffix)) return { rest: name.slice(0, -suffix.length), defaults };
-  }
-  return { rest: name };
-}
-
-export function trialName({ scenario, defaults, logged, strikes, departure }: Trial): string {
+export function trialName({ scenario, logged, strikes, departure }: Trial): string {
   const crashes = strikes.map(({ boundary, outcome }) => `crash ${boundary}.${outcome}`);
-  return (
-    [
-      scenario.name,
-      ...(logged ? ["turn log"] : []),
-      ...(departure === undefined ? [] : [`choice ${departure.at}.${departure.pick}`]),
-      ...crashes,
-    ].join(", ") + defaultsSuffix(defaults)
-  );
+  return [
+    scenario.name,
+    ...(logged ? ["turn log"] : []),
+    ...(departure === undefined ? [] : [`choice ${departure.at}.${departure.pick}`]),
+    ...crashes,
+  ].join(", ");
 }
 
 /** Errors: a text that names no trial. */
 export function trialNamed(name: string): Trial {
-  const { rest, defaults } = splitDefaults(name);
-  const [scenarioName, ...parts] = rest.split(", ");
+  const [scenarioName, ...parts] = name.split(", ");
   const scenario = scenarioNamed(scenarioName!);
   const strikes: Strike[] = [];
   let logged = false;
@@ -84,7 +65,7 @@ export function trialNamed(name: string): Trial {
     else if (part === "turn log") logged = true;
     else throw new Error(`${part} is no part of a trial's name`);
   }
-  return { scenario, defaults, logged, strikes, departure };
+  return { scenario, logged, strikes, departure };
 }
 
 export interface TrialOptions {
@@ -95,7 +76,7 @@ export interface TrialOptions {
 }
 
 export function runTrial(trial: Trial, counts: Counts, { comparesStates, parent, tell }: TrialOptions): Met {
-  const { scenario, defaults, logged, strikes, departure } = trial;
+  const { scenario, logged, strikes, departure } = trial;
   const met: Met = { outcomes: [], kinds: [], options: [], texts: [] };
   const last = strikes.at(-1)?.boundary;
   const choose = (options: number): number => {
@@ -106,7 +87,6 @@ export function runTrial(trial: Trial, counts: Counts, { comparesStates, parent,
   /** The node that has just died at the last crash. */
   let struck: string | undefined;
   const plan: Plan = {
-    defaults,
     logged,
     comparesStates,
     choose,

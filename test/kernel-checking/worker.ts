@@ -17,7 +17,6 @@ import {
   type Watch,
 } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import type { TestDefaults } from "../lib/defaults.ts";
 
 export interface Order {
   readonly kind:
@@ -380,8 +379,6 @@ export class Worker extends Service<typeof workerEffects> {
   }
 }
 
-export function workerAppWith(defaults: TestDefaults): AppDefinition {
-  return app({ version: 1, defaults })
-    .service("worker", () => new Worker())
-    .outside(workerEffects) as unknown as AppDefinition;
-}
+export const workerApp = app({ version: 1 })
+  .service("worker", () => new Worker())
+  .outside(workerEffects) as unknown as AppDefinition;

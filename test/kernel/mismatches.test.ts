@@ -225,16 +225,6 @@ for (const how of ["plain", "stored"])
     assert.deepEqual([run.status(), run.charges(), run.system.deadLetters("shop").length], ["charging", [5], 1]);
   });
 
-test("a held call survives a rollback to earlier defaults", async () => {
-  await using run = await mismatched();
-  await run.order().place("plain");
-  await run.system.advance("10 s");
-  await run.system.upgrade("shop", shopWith({ defaults: "0.7" }));
-  await run.system.advance("10 min");
-  await run.repair();
-  assert.deepEqual([run.status(), run.charges()], ["paid", [5]]);
-});
-
 /** The same apps on bare kernels, which have operators, limits and notes. */
 function kernels({ shopOptions = {}, billingOptions = {}, limits = {} } = {}) {
   Object.assign(release, { fits: false, hasBug: true, refusals: 0 });
@@ -272,19 +262,10 @@ function kernels({ shopOptions = {}, billingOptions = {}, limits = {} } = {}) {
 const failing = { failure: undefined };
 const outcomes = [
   ["a client that has got the error leaves the call to an operator", {}, "pay", "plain", 0, 1],
-  [
-    'with "0.8", a final call that has failed is sent again by an operator',
-    { shopOptions: { defaults: "0.8" }, billingOptions: failing },
-    "place",
-    "final bug",
-    0,
-    1,
-  ],
   ["a final call that was parked is never sent again", { billingOptions: failing }, "place", "final bug", 0, 0],
   ["a call that may have run is never sent again", { billingOptions: failing }, "place", "bug", 0, 0],
   ['"hold" for one message keeps its call', { shopOptions: failing }, "payHeld", "plain", 0, 1],
   ['without "hold", the call ends', { shopOptions: failing }, "place", "plain", 0, 0],
-  ["with earlier defaults, the call ends", { shopOptions: { defaults: "0.7" } }, "place", "plain", 0, 0],
 ] as const;
 for (const [title, options, method, how, afterRepair, afterRetry] of outcomes)
   test(title, () => {

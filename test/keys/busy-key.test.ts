@@ -118,17 +118,13 @@ test("ChurnMap and RecentKeys agree with a Map", () => {
 });
 
 test("neither the rotation of owners nor the topics of live queries delete a busy entry again and again", () => {
-  const queue = new MessageQueue(
-    {
-      admits: (id) => id >= 200,
-      hasBackpressure: () => true,
-      limitsUrgent: () => false,
-      isAnswer: () => false,
-      continuesProducer: () => false,
-      mustNotWait: () => false,
-    },
-    false,
-  );
+  const queue = new MessageQueue({
+    admits: (id) => id >= 200,
+    hasBackpressure: () => true,
+    limitsUrgent: () => false,
+    isAnswer: () => false,
+    mustNotWait: () => false,
+  });
   const reads = new LiveReads();
   const add = (id: number, name: string): void => {
     queue.add(id, { sender: name, receiver: name });

@@ -208,7 +208,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "routes",
     "service-table",
     "set-aside",
-    "shared-objects",
     "sleeper-format",
     "sleepers",
     "sleeping-timers",

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { mix } from "#maceken/base/hash.js";
-import { weightedDefaults } from "../lib/defaults.ts";
 import { firstSeedOf } from "../lib/seed.ts";
 import { allEditions, card, deck, type Edition, type Fields, type Query, SlowNode, type Step } from "./slow-rebuild.ts";
 
@@ -45,7 +44,7 @@ class History {
 
   constructor(t: TestContext, seed: number) {
     this.#draws = mix(seed);
-    this.#slow = new SlowNode(t, { defaults: this.#pick(weightedDefaults) });
+    this.#slow = new SlowNode(t);
   }
 
   #pick<T>(values: readonly T[]): T {

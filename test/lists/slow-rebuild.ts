@@ -6,7 +6,6 @@ import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { limitBatches } from "../lib/batch-size.ts";
-import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles, type RequestOptions } from "../lib/kernel-on-files.ts";
 
 export interface Fields {
@@ -38,7 +37,6 @@ export const outside = {
   restarts: 0,
   brokenTitle: "",
   oddRank: 0,
-  defaults: newestDefaults as TestDefaults,
 };
 
 /** The rows of the tag "still" have the same order in all versions. */
@@ -215,7 +213,7 @@ class Table extends Service {
 
 export function cardsApp(edition: Edition) {
   Card.lists = editions[edition] as typeof editions.plain;
-  return app({ version: outside.version, defaults: outside.defaults })
+  return app({ version: outside.version })
     .service("table", () => new Table())
     .keyed("decks/:deck", Deck)
     .keyed("decks/:deck/cards/:id", Card, { needsOwner: false });
@@ -232,8 +230,8 @@ export class SlowNode {
   #batches = 0;
 
   /** A batch that may not run waits as if for the disk. The upgrades of sleepers wait behind it. */
-  constructor(t: TestContext, { program, ...setting }: { program?: AppDefinition; defaults?: TestDefaults } = {}) {
-    Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 }, setting);
+  constructor(t: TestContext, { program }: { program?: AppDefinition } = {}) {
+    Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 });
     const mayRun = (): boolean => this.#batches-- > 0;
     ListPass.prototype.step = function (turn) {
       if (!mayRun()) throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild");

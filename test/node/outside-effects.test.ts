@@ -7,7 +7,6 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { type EffectOptions, hookEffect, policyOf } from "#maceken/service/effect.js";
 import { runnerOf } from "../effects/runner.ts";
-import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { appOf } from "../lib/services.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -113,62 +112,60 @@ test("both forms of effects stand in one object, with the types of their own par
   assert.deepEqual(await node.client("greeter").greet("ann"), ["Hello, ann", "Bye, ann", "plain ann"]);
 });
 
-for (const defaults of [noDefaults, newestDefaults])
-  test(`an effect ends when its call is cancelled or has waited long enough; a plain one ${defaults === noDefaults ? "goes on without `defaults`" : "too"}`, async () => {
-    const goingOn = defaults === noDefaults ? 1 : 0;
-    const ended: string[] = [];
-    const keys: string[] = [];
-    const hang = async (what: string, { signal, idempotencyKey }: EffectContext): Promise<void> => {
-      keys.push(idempotencyKey);
-      signal.addEventListener("abort", () => void ended.push(`${what} ${(signal.reason as { code?: string }).code}`));
-      await new Promise(() => {});
-    };
-    const hanging = {
-      // One place: the second waits until the first is free.
-      hang: effect((context: EffectContext, what: string) => hang(what, context), { concurrency: 1 }),
-      plain: ([what]: [what: string], context: EffectContext) => hang(what, context),
-    };
-    class Waiter extends Service<typeof hanging> {
-      static readonly messages: Messages<Waiter> = { limited: true, cancelled: true, returned: true };
-      async limited(effect: "hang" | "plain"): Promise<string> {
-        const reply = this.turn.outside({ effect, idempotencyKey: "order 17" }, `limited ${effect}`);
-        try {
-          await this.turn.within("2 s", reply);
-          return "done";
-        } catch (error) {
-          return (error as { code: string }).code;
-        }
-      }
-      async cancelled(): Promise<void> {
-        await Promise.all([this.turn.outside("hang", "cancelled"), this.turn.sleep("1 h")]);
-      }
-      async returned(): Promise<void> {
-        return this.turn.outside("hang", "returned");
+test("an effect ends when its call is cancelled or has waited long enough, and a plain one too", async () => {
+  const ended: string[] = [];
+  const keys: string[] = [];
+  const hang = async (what: string, { signal, idempotencyKey }: EffectContext): Promise<void> => {
+    keys.push(idempotencyKey);
+    signal.addEventListener("abort", () => void ended.push(`${what} ${(signal.reason as { code?: string }).code}`));
+    await new Promise(() => {});
+  };
+  const hanging = {
+    // One place: the second waits until the first is free.
+    hang: effect((context: EffectContext, what: string) => hang(what, context), { concurrency: 1 }),
+    plain: ([what]: [what: string], context: EffectContext) => hang(what, context),
+  };
+  class Waiter extends Service<typeof hanging> {
+    static readonly messages: Messages<Waiter> = { limited: true, cancelled: true, returned: true };
+    async limited(effect: "hang" | "plain"): Promise<string> {
+      const reply = this.turn.outside({ effect, idempotencyKey: "order 17" }, `limited ${effect}`);
+      try {
+        await this.turn.within("2 s", reply);
+        return "done";
+      } catch (error) {
+        return (error as { code: string }).code;
       }
     }
-    const waiting = app({ version: 1, defaults }).service("waiter", () => new Waiter());
-    const { node } = await started(waiting.outside(hanging), { http: anyPort });
-    const waiter = node.client("waiter");
-    // Long enough for the disk, which has to have the call before its effect begins.
-    const limited = await Promise.all([waiter.limited("hang"), waiter.limited("plain")]);
-    assert.deepEqual(limited, ["MK_TIMED_OUT", "MK_TIMED_OUT"]);
-    const timedOut = ["limited hang MK_CANCELLED", "limited plain MK_CANCELLED"].slice(0, 2 - goingOn);
-    await until("the first effects end", () => ended.length >= timedOut.length);
-    assert.deepEqual([ended, keys], [timedOut, ["order 17", "order 17"]]);
-    const { kernel, driver } = nodeInternals(node);
-    for (const method of ["cancelled", "returned"] as const) {
-      const begun = keys.length;
-      const cancelled = assert.rejects(async () => waiter[method](), { code: "MK_CANCELLED" });
-      await until("the effect begins", () => keys.length >= begun + 1);
-      const [{ promise }] = waitingCalls(kernel.view.state) as unknown as [{ promise: object }];
-      await new Promise((resolve) => driver.operate({ kind: "cancelCall", id: idOf(promise) }, resolve));
-      await cancelled;
-      await until("the effect ends", () => ended.length > begun - goingOn);
-      assert.equal(ended.at(-1), `${method} MK_CANCELLED`);
+    async cancelled(): Promise<void> {
+      await Promise.all([this.turn.outside("hang", "cancelled"), this.turn.sleep("1 h")]);
     }
-    assert.equal(ended.length, 4 - goingOn);
-    assert.equal(kernel.view.state.effects.size, goingOn, "the plain one");
-  });
+    async returned(): Promise<void> {
+      return this.turn.outside("hang", "returned");
+    }
+  }
+  const waiting = app({ version: 1 }).service("waiter", () => new Waiter());
+  const { node } = await started(waiting.outside(hanging), { http: anyPort });
+  const waiter = node.client("waiter");
+  // Long enough for the disk, which has to have the call before its effect begins.
+  const limited = await Promise.all([waiter.limited("hang"), waiter.limited("plain")]);
+  assert.deepEqual(limited, ["MK_TIMED_OUT", "MK_TIMED_OUT"]);
+  const timedOut = ["limited hang MK_CANCELLED", "limited plain MK_CANCELLED"];
+  await until("the first effects end", () => ended.length >= timedOut.length);
+  assert.deepEqual([ended, keys], [timedOut, ["order 17", "order 17"]]);
+  const { kernel, driver } = nodeInternals(node);
+  for (const method of ["cancelled", "returned"] as const) {
+    const begun = keys.length;
+    const cancelled = assert.rejects(async () => waiter[method](), { code: "MK_CANCELLED" });
+    await until("the effect begins", () => keys.length >= begun + 1);
+    const [{ promise }] = waitingCalls(kernel.view.state) as unknown as [{ promise: object }];
+    await new Promise((resolve) => driver.operate({ kind: "cancelCall", id: idOf(promise) }, resolve));
+    await cancelled;
+    await until("the effect ends", () => ended.length > begun);
+    assert.equal(ended.at(-1), `${method} MK_CANCELLED`);
+  }
+  assert.equal(ended.length, 4);
+  assert.equal(kernel.view.state.effects.size, 0);
+});
 
 test("an effect that has got past an outage does not count as failing, however long it runs", async () => {
   let tries = 0;

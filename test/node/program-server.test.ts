@@ -34,7 +34,6 @@ import {
 import { quietPeriod } from "#maceken/node/handover/program-work.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { openIdentity } from "#maceken/transport/identity-node.js";
-import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Counter } from "../lib/services.ts";
@@ -81,21 +80,20 @@ type Options = Partial<NodeOptions<any>> &
   ServerOptions & {
     readonly server?: Server | undefined;
     readonly hasRoutes?: boolean;
-    readonly defaults?: string | undefined;
   };
 
 /** Returns the function that starts a version of the program on one data directory. Its login and its own routes call the node. */
 function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
   const data = mkdtempSync(join(root, "data-"));
   return async (version: number, options: Options = {}): Promise<Program> => {
-    const { server = createServer(), hasRoutes = true, defaults, ...others } = { ...options };
+    const { server = createServer(), hasRoutes = true, ...others } = { ...options };
     let onTakenOver!: () => void;
     const taken = new Promise<void>((resolve) => (onTakenOver = resolve));
     const authenticate = async (): Promise<string> => typeof (await node.client("counter").add(0));
     const notes: string[] = [];
     const onNote = ({ message }: { message: string }): unknown => notes.push(message);
     const usual = { name: "shop", data, http: "127.0.0.1:0", takeOver: true, server, onTakenOver, onNote };
-    const shop = app({ version, defaults })
+    const shop = app({ version })
       .service("counter", () => new Class())
       .http({ authenticate });
     const node: Program["node"] = (await startNode<any>({
@@ -359,9 +357,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
 
   it("passes on the calls that come after the last connection has closed", async (t) => {
     const start = programs(t);
-    for (const [round, options] of (
-      [{}, { defaults: noDefaults, onMoved() {} }, { defaults: noDefaults, takeOverGraceMs: "1 min" }] as const
-    ).entries()) {
+    for (const [round, options] of [{}, { onMoved() {} }].entries()) {
       const old = await start(1, options);
       const counter = old.node.client("counter");
       const last = once(old.server, "close").then(async () => [await counter.add(), await counter.add()]);
@@ -372,61 +368,10 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
     }
   });
 
-  for (const defaults of [noDefaults, "0.6"] as const) {
-    it(`ends at once although the program goes on calling, with the defaults ${defaults}`, async (t) => {
-      const start = programs(t);
-      const old = await start(1, { defaults });
-      let isTaken = false;
-      void old.taken.then(() => (isTaken = true));
-      const callInLoop = async (): Promise<void> => {
-        while (!isTaken) await old.node.client("counter").add();
-      };
-      const loop = assert.rejects(callInLoop(), { status: 503 });
-      await start(2);
-      await until("the end of the old process", () => isTaken);
-      await loop;
-      assert.match(old.notes.join(), /cut off 1 call that did not run/);
-      assert.doesNotMatch(old.notes.join(), /grace period/);
-    });
-
-    it(`gives an open request only the time of a stop if it is stopped, with the defaults ${defaults}`, async (t) => {
-      const start = programs(t);
-      const old = await start(1, { defaults });
-      const endless = text(await responseTo(open(old.port, "/typed-events", { method: "GET" }).end()));
-      await start(2);
-      await Promise.all([old.node.stop(), assert.rejects(endless)]);
-      assert.match(old.notes.join(), /cut off 1 open request/);
-      assert.ok(!nodeInternals(old.node).isStopWaiting);
-    });
-
-    it(`lets a streamed answer finish in a stop, unless an EventSource has asked, with the defaults ${defaults}`, async (t) => {
-      const { node, server, port } = await programs(t)(1, { defaults });
-      const asked = once(server, "request");
-      const answer = text(await responseTo(open(port, "/typed-events", { method: "GET" }).end()));
-      const [, response] = await asked;
-      const endless = assert.rejects(text(await responseTo(open(port, "/events", asEventSource).end())));
-      const stopped = node.stop();
-      await endless;
-      response.end("done");
-      assert.equal(await answer, ":done");
-      await stopped;
-    });
-  }
-
-  it("replaces the server's own `keepAliveTimeout` only from the defaults 0.7 on, and otherwise says so", async (t) => {
-    const start = programs(t);
-    const results = [];
-    for (const defaults of [noDefaults, "0.6", newestDefaults] as const) {
-      const server = createServer({ keepAliveTimeout: 72_000 });
-      const { node, notes } = await start(1, { server, defaults, httpKeepAliveMs: 600_000 });
-      results.push([server.keepAliveTimeout, /keeps its own `keepAliveTimeout`/.test(notes.join())]);
-      await node.stop();
-    }
-    assert.deepEqual(results, [
-      [72_000, true],
-      [72_000, true],
-      [600_000, false],
-    ]);
+  it("replaces the server's own `keepAliveTimeout`", async (t) => {
+    const server = createServer({ keepAliveTimeout: 72_000 });
+    await programs(t)(1, { server, httpKeepAliveMs: 600_000 });
+    assert.equal(server.keepAliveTimeout, 600_000);
   });
 
   it("goes back if the new program ends before `serverReady`, or with only a listener for WebSockets", async (t) => {
@@ -491,30 +436,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
 });
 
 describe("The option `server`", () => {
-  it("without `defaults`, is ignored unless it is a server that does not listen, and programs may give it another type", async (t) => {
-    interface Named extends NodeOptions<{ counter: Counter }> {
-      readonly server: string;
-    }
-    interface Combined extends NodeOptions<{ counter: Counter }>, Record<"server", { listening: boolean }> {}
-    const older = app({ version: 1, defaults: noDefaults }).service("counter", () => new Counter());
-    const usual = { app: older, name: "shop", data: join(root, "ignored"), http: "127.0.0.1:0" };
-    const bound = createServer();
-    t.after(() => void bound.close());
-    const options = [
-      (): Named => ({ ...usual, server: "eu-1" }),
-      (): Combined => ({ ...usual, server: { listening: false } }),
-      () => ({ ...usual, server: null }),
-      () => ({ ...usual, server: bound.listen(0, "localhost") }),
-      () => ({ ...usual, server: bound }),
-    ];
-    for (const [i, make] of options.entries()) {
-      await using node = await startNode(make());
-      assert.equal(await ask(node.address.http!.port, "/counter/add"), i + 1);
-    }
-    assert.ok(bound.listening);
-  });
-
-  it("is refused if it cannot be used, and with older `defaults` a warning says so unless it is plain data", async (t) => {
+  it("is refused if it cannot be used", async (t) => {
     const start = programs(t);
     const bound = createServer();
     await listening(t, bound);
@@ -525,12 +447,8 @@ describe("The option `server`", () => {
       Promise.resolve(createServer()),
       bound,
     ];
-    for (const server of [...wrong, "eu-1", { port: 80, tls: {} }] as Server[]) {
+    for (const server of [...wrong, "eu-1", { port: 80, tls: {} }] as Server[])
       await assert.rejects(start(1, { server }), { code: "MK_USAGE", message: /`server`/ });
-      const { node, notes } = await start(1, { server, defaults: noDefaults, hasRoutes: false, takeOver: false });
-      assert.equal(/`server` is ignored.*login/.test(notes.join()), wrong.includes(server));
-      await node.stop();
-    }
   });
 
   it("lets WebSockets in at once, while requests wait for their handler", async (t) => {

@@ -6,10 +6,7 @@ import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { runInNewContext } from "node:vm";
 import { app, Service, type AskedMessage, type Messages } from "#maceken/index.js";
-import { missingArgumentNote } from "#maceken/node/http/authenticate-arguments.js";
-import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { Raw } from "./http-harness.ts";
@@ -208,55 +205,17 @@ test("with a service for each key, `authenticate` learns the key and the service
   assert.equal((await send(port, `/${"x".repeat(513)}/add`, "Host: a\r\n"))[0], 400);
 });
 
-test("without `defaults`, the node warns at its start of an `authenticate` that reads a second argument, but gets none", async () => {
-  const withKeys = app({ version: 1, defaults: noDefaults }).keyed("carts/:customer", Cart);
-  const withoutKeys = app({ version: 1, defaults: noDefaults }).service("orders", () => new Orders());
-  const missing = [
-    "(request, { params } = {}) => params",
-    "async ({ headers } /* ) */, ...rest) => rest",
-    "({ async [String('check')](request, asked = {}) {} }).check",
-    "function (request) { return arguments[1]; }",
-    "((request, asked = {}) => asked).bind(null)",
-  ];
-  const complete = [
-    "(request, asked) => asked",
-    "(...all) => all",
-    "({ headers, url = '),' },) => f(headers, url)",
-    "async request => f(request, 'arguments')",
-  ];
-  const noteFor = (base: typeof withKeys | typeof withoutKeys, source: string) =>
-    missingArgumentNote(base.http({ authenticate: runInNewContext(`(${source})`) }) as never);
-  for (const source of missing) assert.ok(noteFor(withKeys, source), source);
-  for (const source of complete) assert.equal(noteFor(withKeys, source), undefined, source);
-  assert.ok(noteFor(withoutKeys, "(request, { message } = {}) => message"));
-  assert.equal(noteFor(withoutKeys, "(request, secret = 1) => secret"), undefined);
-  const newest = app({ version: 1 }).keyed("carts/:customer", Cart);
-  for (const source of missing) assert.equal(noteFor(newest, source), undefined, source);
-
-  const warnings: string[] = [];
-  const { node: warns } = await started(withKeys.http({ authenticate: runInNewContext(missing[0]!) }), {
-    name: "warns",
-    onNote: ({ level, message }) => void (level === "warn" && warnings.push(message)),
+test("`authenticate` gets its second argument also if the parameter has a default", async () => {
+  const authenticate = ({ url }: { url: string }, trusted: unknown = "its default") => ({ id: "ann", url, trusted });
+  const program = app({ version: 1 })
+    .service("orders", () => new Orders())
+    .http({ authenticate } as never);
+  const { node: other } = await started(program, { name: "other" });
+  const request = new Request("http://h/orders/place", {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: "[]",
   });
-  await warns.stop();
-  assert.equal(warnings.filter((message) => message.startsWith("`authenticate` gets only the request")).length, 1);
+  const [, user] = (await (await other.fetch(request)).json()) as [string, { trusted: string }];
+  assert.deepEqual(user.trusted, { service: "orders", message: "place" });
 });
-
-for (const [defaults, second] of [
-  [noDefaults, "as before"],
-  [newestDefaults, { service: "orders", message: "place" }],
-] as const)
-  test(`the second parameter of \`authenticate\` keeps its default only without \`defaults\` (${defaults})`, async () => {
-    const authenticate = ({ url }: { url: string }, trusted: unknown = "as before") => ({ id: "ann", url, trusted });
-    const program = app({ version: 1, defaults })
-      .service("orders", () => new Orders())
-      .http({ authenticate } as never);
-    const { node: other } = await started(program, { name: "other" });
-    const request = new Request("http://h/orders/place", {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: "[]",
-    });
-    const [, user] = (await (await other.fetch(request)).json()) as [string, { trusted: string }];
-    assert.deepEqual(user.trusted, second);
-  });

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type GivenNodeOptions, Service, sharedNode, startNode } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const [admin, support, own] = [
@@ -19,14 +18,10 @@ class Cart extends Service {
 }
 
 /** Returns the statuses of a command without a token and with each token, and the variables that warnings name. */
-async function observe(
-  defaults: string,
-  more: object = {},
-  start: typeof startNode<unknown> = startNode,
-): Promise<[number[], string[]]> {
+async function observe(more: object = {}, start: typeof startNode<unknown> = startNode): Promise<[number[], string[]]> {
   const named: string[] = [];
   const options: GivenNodeOptions<unknown> = {
-    app: app({ version: 1, defaults }).keyed("carts/:id", Cart),
+    app: app({ version: 1 }).keyed("carts/:id", Cart),
     name: "shop",
     data: scratchDirectory("token-variables"),
     admin: "127.0.0.1:0",
@@ -47,16 +42,10 @@ async function observe(
 
 test("startNode, its parts and sharedNode take both variables, but an option comes first", async () => {
   const isProtected = [[401, 200, 403, 401], []];
-  assert.deepEqual(await observe(newestDefaults), isProtected);
-  assert.deepEqual(await observe(newestDefaults, { parts: 2 }), isProtected);
-  assert.deepEqual(await observe(newestDefaults, {}, (options) => sharedNode(options).started()), isProtected);
-  assert.deepEqual(await observe(newestDefaults, { adminToken: own }), [[401, 401, 403, 200], []]);
-});
-
-test("an earlier program ignores them, and warns once of each that it has not replaced", async () => {
-  const both = ["MACEKEN_ADMIN_TOKEN", "MACEKEN_SUPPORT_TOKEN"];
-  assert.deepEqual(await observe("0.8", { parts: 2 }), [[200, 200, 200, 200], both]);
-  assert.deepEqual(await observe("0.8", { adminToken: own }), [[401, 401, 401, 200], [both[1]]]);
+  assert.deepEqual(await observe(), isProtected);
+  assert.deepEqual(await observe({ parts: 2 }), isProtected);
+  assert.deepEqual(await observe({}, (options) => sharedNode(options).started()), isProtected);
+  assert.deepEqual(await observe({ adminToken: own }), [[401, 401, 403, 200], []]);
 });
 
 test("a mounted dashboard warns once that they do not protect it", async () => {

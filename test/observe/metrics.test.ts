@@ -12,7 +12,6 @@ import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import type { MetricCounts } from "#maceken/service/metric-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { noDefaults } from "../lib/defaults.ts";
 import { Counter, Store } from "../lib/services.ts";
 
 const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
@@ -126,29 +125,6 @@ test("metrics of keyed services find a service by its key, and list keys", () =>
     assert.fail(message),
   );
   assert.deepEqual(Object.fromEntries(values), { ann: 2, carts: 2, items: 4 });
-});
-
-test("without `defaults`, an optional second parameter is the metric's own, unless it is used as the counts", () => {
-  const allKeys = (counts: MetricCounts | undefined): number => counts?.keys() ?? 0;
-  const definition = app({ version: 1, defaults: noDefaults })
-    .service("counter", () => new Counter())
-    .metrics({
-      text: (_: object, state?: string) => (state === undefined ? 1 : 0),
-      callback: (_: object, weigh?: () => number) => weigh?.() ?? 2,
-      defaulted: (_: object, scale: number = 3) => scale,
-      inline: ({ counter }) => counter.count + 4,
-      required: (_, counts) => counts.keys(),
-      optional: (_, given?: MetricCounts) => allKeys(given),
-    }) as unknown as AppDefinition;
-  const state = { services: new Map([["counter", new Counter()]]) };
-  const keys = { count: () => ({ awake: 2, asleep: 3 }) };
-  const values = programMetrics(definition, { state, keys } as never, ({ message }) => assert.fail(message));
-  assert.deepEqual(
-    values.map(([, value]) => value),
-    [1, 2, 3, 4, 5, 5],
-  );
-  // @ts-expect-error: a required second parameter always gets the counts.
-  app({ version: 1 }).metrics({ wrong: (_: object, state: string) => state.length });
 });
 
 test("an optional second parameter gets the counts", () => {

@@ -22,7 +22,7 @@ test("time, level, code, service, message, fields", () => {
     "03:04:05.006 info  bank: hello n=1\n",
   );
   assert.equal(printed({ level: "info", message: "hello" }), "03:04:05.006 info  hello\n");
-  const dated = { isDated: () => true, now: () => new Date("2026-01-02T03:04:05.006Z") };
+  const dated = { isDated: true, now: () => new Date("2026-01-02T03:04:05.006Z") };
   assert.equal(printed({ level: "info", message: "hello" }, dated), "2026-01-02T03:04:05.006Z info  hello\n");
   assert.equal(
     printed({

@@ -11,7 +11,6 @@ import { span } from "#maceken/base/span.js";
 import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/describe-turn.js";
 import { GraphPaths } from "#maceken/observe/state/graph-paths.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { firstDefaults } from "#maceken/service/defaults.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Counter } from "../lib/services.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -36,7 +35,6 @@ const programOf = (bodies: readonly string[]): string => `
 
 function wordsOf(a: TestNode, first = 1): TurnDescription[] {
   const app = {
-    defaults: firstDefaults,
     version: 1,
     removed: [],
     missingMethods: "refuse",

@@ -2,7 +2,6 @@
  * Draws a program from a seed. Each program uses only some of the operations and services (swarm testing), so that the few which it has
  * meet each other often. No program waits for ever or runs for ever: every wait ends by a time limit or by `release`.
  */
-import { weightedDefaults } from "../lib/defaults.ts";
 import { Random } from "../lib/random.ts";
 import { callees } from "./program.ts";
 import type {
@@ -108,22 +107,14 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 };
 
 export function drawProgram(seed: number): Program {
-  const settings = drawDefaults(new Random(seed + 2 ** 28));
   const drawing = new Drawing(seed);
   const recordsKeys = new Random(seed + 2 ** 26).chance(50);
   const overloaded = withOverload({ ...drawing.program(), recordsKeys }, new Random(seed + 2 ** 30));
-  const program = withImpatience({ ...overloaded, ...settings }, drawing, new Random(seed + 2 ** 27));
+  const program = withImpatience(overloaded, drawing, new Random(seed + 2 ** 27));
   const random = new Random(seed + 2 ** 29);
   if (random.chance(75)) return program;
   const at = random.below(program.history.length + 1);
   return { ...program, history: program.history.toSpliced(at, 0, ...readsDuringRebuild(random)) };
-}
-
-function drawDefaults(random: Random): Pick<Program, "defaults" | "alternate" | "peerDefaults"> {
-  const settings = { defaults: random.from(weightedDefaults), peerDefaults: random.from(weightedDefaults) };
-  if (random.chance(70)) return settings;
-  const others = weightedDefaults.filter((each) => each !== settings.defaults);
-  return { ...settings, alternate: { versions: random.from(["odd", "even"] as const), defaults: random.from(others) } };
 }
 
 /** Draws `fair`, a tiny budget for waiting work, pauses and backlogs. */

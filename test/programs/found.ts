@@ -1,7 +1,4 @@
-/**
- * Short programs that once broke a guarantee, by the behaviour that they now show. Each keeps the `defaults` with which it found its fault,
- * so most have none.
- */
+/** Short programs that once broke a guarantee, by the behaviour that they now show. */
 import type { Message, Method, Program, Script, Step } from "./program.ts";
 
 const plain: Program = {
@@ -270,7 +267,6 @@ export const found: Readonly<Record<string, Program>> = {
     ...plain,
     seed: 3,
     fair: true,
-    defaults: "0.7",
     history: [
       { op: "giveUp", calls: ["orgs/a", "orgs/a", "orgs/b"].map((to) => ({ ...message(to, "plain"), parts: [0] })) },
     ],
@@ -299,7 +295,6 @@ export const found: Readonly<Record<string, Program>> = {
   "a dropped message does not run when its held caller is retried": {
     ...plain,
     holds: true,
-    defaults: "0.8",
     history: [
       request("orgs/a", "waiting", { op: "call", ...message("orgs/b", "plain", "bug") }),
       { op: "wait", ms: 2_000 },

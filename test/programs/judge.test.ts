@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { judgeHistories, type Row } from "./history-judge.ts";
 import { judge } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
@@ -19,7 +18,6 @@ const write = { op: "write" } as const;
 const transaction = ["/items/1", "/items/2"].map((callee) => ({ op: "direct", callee, body: [write] }) as const);
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
-  ...{ peerDefaults: newestDefaults },
   ...{ fair: true, recordsKeys: true, limits: { backlogBytes: 8_000 } },
   effects: { rate: { count: 2, per: 10 } },
   history: [
@@ -153,23 +151,19 @@ test("only with `fair` may a timer pass an earlier one of another owner", () => 
   assert.deepEqual([rulesAfter(plant), rulesAfter(plant, { fair: false })], [[], [rule]]);
 });
 
-test('a named timer must continue the one that it replaces from "0.7" on, and start from now before', () => {
+test("a named timer must continue the one that it replaces", () => {
   const rule = "5: a periodic timer is first due at the wrong time";
-  const continues: Plant = () => {};
   const startsFromNow: Plant = (entry) =>
     set(entry("every", "r13.0"), { dueAt: entry("every", "r13.0").now + program.nightMs / 2 });
-  const isNoticed = (settings: Partial<Program>) =>
-    [continues, startsFromNow].map((plant) => rulesAfter(plant, settings).includes(rule));
-  assert.deepEqual(isNoticed({}), [false, true]);
-  assert.deepEqual(isNoticed({ defaults: "0.6" }), [true, false]);
+  assert.ok(rulesAfter(startsFromNow).includes(rule));
 });
 
-test("the judge and its ledger import nothing but each other, the types of programs and the values of `defaults`", () => {
-  const texts = ["judge", "ledger", "program", "../lib/defaults"].map((name) =>
+test("the judge and its ledger import nothing but each other and the types of programs", () => {
+  const texts = ["judge", "ledger", "program"].map((name) =>
     readFileSync(new URL(`${name}.ts`, import.meta.url), "utf8"),
   );
   const imported = new Set(texts.flatMap((text) => Array.from(text.matchAll(/ from "(.+)"/g), ([, path]) => path)));
-  assert.deepEqual([...imported].sort(), ["../lib/defaults.ts", "./ledger.ts", "./program.ts"]);
+  assert.deepEqual([...imported].sort(), ["./ledger.ts", "./program.ts"]);
 });
 
 test("the judge of histories notices rows that are lost, doubled or another key's", () => {

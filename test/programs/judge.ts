@@ -2,9 +2,8 @@
  * Judges a run of a generated program by its ledger and the numbered guarantees of docs/guarantees.md. It imports nothing of MaceKen, and
  * does not know the program: which keys exist, and what their lists hold, follows from the committed entries.
  */
-import { hasDefaults } from "../lib/defaults.ts";
 import type { Entry, FinalState, GivenUpCall, Ledger } from "./ledger.ts";
-import { burstLength, defaultsOf, maxLockMs, periodMsOf, type Program, streamLength } from "./program.ts";
+import { burstLength, maxLockMs, periodMsOf, type Program, streamLength } from "./program.ts";
 
 export interface Violation {
   /** The same for all violations of one kind. A number in front is that of the guarantee. */
@@ -510,13 +509,11 @@ class Judge {
     }
   }
 
-  /** A periodic timer is first due after one period. From `defaults: "0.7"` on, a named one continues the timer that it replaces. */
+  /** A periodic timer is first due after one period. A named one continues the timer that it replaces. */
   #checkFirstTicks(): void {
     const settings = this.#settings;
     for (const timer of this.#all("every")) {
-      const defaults = timer.key === "peer" ? settings.peerDefaults : defaultsOf(settings, timer.version!);
-      const continues = timer.replaces !== undefined && hasDefaults(defaults, "0.7");
-      const earlier = continues ? this.#commit("every", timer.replaces!)! : undefined;
+      const earlier = timer.replaces === undefined ? undefined : this.#commit("every", timer.replaces)!;
       const startsFromNow = timer.dueAt === timer.now + periodMsOf(settings);
       const isRight =
         earlier === undefined

@@ -2,7 +2,6 @@
  * What a generated program consists of: plain data that can be printed, shrunk and pasted into a test. services.ts interprets the
  * scripts, and run.ts plays the history.
  */
-import type { TestDefaults } from "../lib/defaults.ts";
 
 /** How many values the effect that yields has. */
 export const streamLength = 4;
@@ -171,11 +170,6 @@ export interface Program {
   readonly fair?: boolean;
   /** Whether the kinds have the option `history`. */
   readonly recordsKeys?: boolean;
-  /** The setting of the shop. */
-  readonly defaults?: TestDefaults;
-  /** These versions of the shop have another setting, so each upgrade raises the setting or takes it back. */
-  readonly alternate?: { readonly versions: "odd" | "even"; readonly defaults?: TestDefaults };
-  readonly peerDefaults?: TestDefaults;
   /** A night is long enough for idempotency keys to expire after two of them, or it is short, which costs less. */
   readonly nightMs: number;
   /** The limits of the kernel that differ from the usual ones. */
@@ -190,14 +184,6 @@ export interface Program {
 /** The period of all periodic timers. */
 export function periodMsOf({ nightMs }: Pick<Program, "nightMs">): number {
   return nightMs / 2;
-}
-
-/** The setting of this version of the shop. */
-export function defaultsOf(
-  { defaults, alternate }: Pick<Program, "defaults" | "alternate">,
-  version: number,
-): TestDefaults {
-  return alternate?.versions === (version % 2 === 1 ? "odd" : "even") ? alternate.defaults : defaults;
 }
 
 /** One line that is also an expression of JavaScript. */

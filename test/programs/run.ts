@@ -20,7 +20,7 @@ import { findLeftovers, findOpenWork } from "./leftovers.ts";
 import { Machines, maxTurns } from "./machines.ts";
 import { servedProbes } from "./meters.ts";
 import { type Client, type Event, type Message, type Program, streamLength } from "./program.ts";
-import { failureOf, outside, peerOf, secret, shopOf, witnessApp } from "./services.ts";
+import { failureOf, outside, peerApp, secret, shopOf, witnessApp } from "./services.ts";
 
 export interface Result {
   readonly violations: readonly Violation[];
@@ -157,7 +157,7 @@ class Run {
         }
       },
     };
-    const apps = { shop: shopOf(1, program), peer: peerOf(program), witness: witnessApp };
+    const apps = { shop: shopOf(1, program), peer: peerApp, witness: witnessApp };
     const settings = { seed: program.seed, parts: { shop: program.parts }, effects: { shop: fakes, peer: fakes } };
     this.#system = await systemOf(apps, { ...settings, maxTurnsInARow: maxTurns }, this.#machines.overrides);
   }

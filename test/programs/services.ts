@@ -22,7 +22,6 @@ import type { Facts, Failure, Ledger } from "./ledger.ts";
 import { Meter, meterEffects } from "./meters.ts";
 import {
   callees,
-  defaultsOf,
   maxLockMs,
   type Message,
   periodMsOf,
@@ -750,14 +749,13 @@ export function shopOf(version: number, program: Program) {
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
   Task.lists = listsOf(version).tasks;
-  const defaults = defaultsOf(program, version);
-  /** Leaves an option that is true to the setting, if there is one. */
-  const option = (value: boolean): boolean | undefined => (value && defaults !== undefined ? undefined : value);
-  return app({ version, defaults, fair: option(fair), failure: holds ? "hold" : "answer" })
+  /** Leaves an option that is true to its default. */
+  const option = (value: boolean): false | undefined => (value ? undefined : false);
+  return app({ version, fair: option(fair), failure: holds ? "hold" : "answer" })
     .service("hub", () => new Hub("hub"))
     .keyed("orgs/:org", Org, { sleep, history })
     .keyed("orgs/:org/items/:id", Item, { sleep, history, needsOwner: false })
-    .keyed("orgs/:org/tasks/:id", Task, { sleep, history, needsOwner: option(true) })
+    .keyed("orgs/:org/tasks/:id", Task, { sleep, history })
     .keyed("orgs/:org/fillers/:id", Filler, { sleep, history, needsOwner: false })
     .keyed("orgs/:org/cells/:id", Cell, { sleep, history, needsOwner: false })
     .keyed("meters/:id", Meter, { sleep })
@@ -765,10 +763,8 @@ export function shopOf(version: number, program: Program) {
     .outside({ ...effects, work });
 }
 
-export function peerOf({ peerDefaults }: Program) {
-  return app({ version: 1, defaults: peerDefaults })
-    .service("peer", () => new Hub("peer"))
-    .outside(effects);
-}
+export const peerApp = app({ version: 1 })
+  .service("peer", () => new Hub("peer"))
+  .outside(effects);
 
 export const witnessApp = app({ version: 1 }).service("witness", () => new Witness());

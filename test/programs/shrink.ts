@@ -1,5 +1,4 @@
 /** Makes a program shorter and plainer for as long as it still fails (delta debugging). */
-import { newestDefaults } from "../lib/defaults.ts";
 import type { Program, Script, Step } from "./program.ts";
 
 export async function shrink<P>(
@@ -22,10 +21,6 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const history of shorter(program.history)) yield { ...program, history };
   if (program.parts > 1) yield { ...program, parts: 1 };
   if (program.sleep !== "never") yield { ...program, sleep: "never" };
-  if (program.alternate) yield without(program, "alternate");
-  if (program.alternate) yield { ...without(program, "alternate"), defaults: program.alternate.defaults };
-  for (const name of ["defaults", "peerDefaults"] as const)
-    if (program[name] !== newestDefaults) yield { ...program, [name]: newestDefaults };
   if (program.fair) yield { ...program, fair: false };
   if (program.recordsKeys) yield { ...program, recordsKeys: false };
   if (program.holds) yield { ...program, holds: false };

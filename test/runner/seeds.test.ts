@@ -28,7 +28,7 @@ const rules: readonly { readonly pattern: RegExp; readonly except: readonly stri
       "test/check/apps.test.ts",
       "test/check/gaps.test.ts",
       "test/crash/node.ts",
-      "test/service/defaults/crypto.test.ts",
+      "test/testing/crypto.test.ts",
       "test/effects/counting-app.ts",
       "test/json-values/program-uses.ts",
       "test/sim/simulate.long.test.ts",

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Rejection, Service } from "#maceken/index.js";
 import type { ExternalRequest } from "#maceken/kernel/contract/kernel-input.js";
-import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
 
@@ -56,8 +55,8 @@ class Drawer extends Till {
 class Tills extends KernelOnFiles {
   #requests = 10_000;
 
-  constructor(defaults: TestDefaults = newestDefaults, turnsPerStep = 250) {
-    const tills = app({ version: 1, defaults }).keyed("orgs/:org", Till);
+  constructor(turnsPerStep = 250) {
+    const tills = app({ version: 1 }).keyed("orgs/:org", Till);
     super(tills.keyed("orgs/:org/seats/:id", Drawer, { needsOwner: false }), {
       audit: "off",
       limits: { turnsPerStep },
@@ -134,20 +133,19 @@ test("the acknowledgement may come between two tries that wait", () => {
   assert.equal(node.labels, "first ack2");
 });
 
-for (const defaults of ["0.6", "0.7", newestDefaults] as const)
-  test(`with "${defaults}", a call that is postponed for an erasure runs afterwards`, () => {
-    const node = new Tills(defaults, 1);
-    for (const id of range(600)) node.enqueue(seat("a", id), "");
-    node.call(`${org("a")}.book`, [""]);
-    node.enqueue(org("a"), "", { method: "wipe", args: [] });
-    node.enqueue(org("a"), "postponed", numbered(1));
-    node.enqueue(org("a"), "behind", numbered(2));
-    node.ask(`${org("b")}.book`, [""]);
-    node.settleUntil(() => node.kernel.queue.requests.postponedCount === 2);
-    node.enqueue(org("b"), "ack3", numbered(3));
-    node.settle();
-    assert.equal(node.labels, "ack3 postponed behind");
-  });
+test("a call that is postponed for an erasure runs afterwards", () => {
+  const node = new Tills(1);
+  for (const id of range(600)) node.enqueue(seat("a", id), "");
+  node.call(`${org("a")}.book`, [""]);
+  node.enqueue(org("a"), "", { method: "wipe", args: [] });
+  node.enqueue(org("a"), "postponed", numbered(1));
+  node.enqueue(org("a"), "behind", numbered(2));
+  node.ask(`${org("b")}.book`, [""]);
+  node.settleUntil(() => node.kernel.queue.requests.postponedCount === 2);
+  node.enqueue(org("b"), "ack3", numbered(3));
+  node.settle();
+  assert.equal(node.labels, "ack3 postponed behind");
+});
 
 test("a call that arrives after its acknowledgement runs only if it has waited in the node, and has had no turn", () => {
   const node = new Tills();
@@ -200,21 +198,20 @@ const stamped = (expiry: number, givenUp = 0, process = "p") => ({
   stamp: { process, expiry, givenUp },
 });
 
-for (const defaults of [noDefaults, "0.7", newestDefaults] as const)
-  for (const method of ["book", "count", "refuse", "later", "guarded"])
-    test(`with ${defaults}, no given-up call to an owner runs after its later call ${method}, also after a restart`, () => {
-      const node = new Tills(defaults);
-      node.call(`${seat("a", 1)}.${method}`, method === "count" ? [] : [""], stamped(100, 20));
-      node.restart();
-      const send = (service: string, label: string, more: object) => node.call(`${service}.book`, [label], more);
-      assert.equal(send(org("a"), "first", stamped(10)), "MK_HELD_BACK");
-      assert.equal(send(seat("a", 2), "second", stamped(20, 10)), "MK_HELD_BACK");
-      send(org("a"), "open", stamped(21));
-      send(org("b"), "otherOwner", stamped(15));
-      send(org("a"), "otherProcess", stamped(10, 0, "q"));
-      send(org("a"), "repeated", { ...stamped(101, 20), key: stamped(10).key });
-      assert.equal(node.labels, "open otherOwner otherProcess repeated");
-    });
+for (const method of ["book", "count", "refuse", "later", "guarded"])
+  test(`no given-up call to an owner runs after its later call ${method}, also after a restart`, () => {
+    const node = new Tills();
+    node.call(`${seat("a", 1)}.${method}`, method === "count" ? [] : [""], stamped(100, 20));
+    node.restart();
+    const send = (service: string, label: string, more: object) => node.call(`${service}.book`, [label], more);
+    assert.equal(send(org("a"), "first", stamped(10)), "MK_HELD_BACK");
+    assert.equal(send(seat("a", 2), "second", stamped(20, 10)), "MK_HELD_BACK");
+    send(org("a"), "open", stamped(21));
+    send(org("b"), "otherOwner", stamped(15));
+    send(org("a"), "otherProcess", stamped(10, 0, "q"));
+    send(org("a"), "repeated", { ...stamped(101, 20), key: stamped(10).key });
+    assert.equal(node.labels, "open otherOwner otherProcess repeated");
+  });
 
 test("a given-up call that is ahead of the later one runs, and one that has had a turn goes on", () => {
   const node = new Tills();

@@ -5,8 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
-import type { DefaultsVersion } from "#maceken/service/defaults.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range } from "./tenants.ts";
 
@@ -121,9 +119,9 @@ class Starter extends Service {
   }
 }
 
-function inOutage(defaults: DefaultsVersion) {
+function inOutage() {
   counts = { beats: 0, seconds: 0, mails: 0, naps: 0 };
-  const shop = app({ version: 1, defaults })
+  const shop = app({ version: 1 })
     .service("shared", () => new Shared())
     .service("starter", () => new Starter())
     .keyed("orgs/:org", Tenant, { sleep: false })
@@ -145,49 +143,40 @@ function inOutage(defaults: DefaultsVersion) {
   return { pass, start: (method: string, ...args: unknown[]) => node.call("starter.start", [method, ...args]) };
 }
 
-for (const defaults of ["0.6", "0.7", newestDefaults] as const) {
-  for (const heartbeat of ["ping", "echo", "pingPeer"])
-    test(`a timer that sends ${heartbeat} stops no timer of its tenant (${defaults})`, () => {
-      const { start, pass } = inOutage(defaults);
-      start("repeat", heartbeat, 100);
-      start("nap");
-      pass(10);
-      assert.deepEqual([counts.beats, counts.seconds, counts.naps], [100, 10, 1]);
-    });
-
-  for (const loop of ["pingLoop", "sleepLoop", "effectLoop", "selfMessages"])
-    test(`the heartbeats of ${loop} go on (${defaults})`, () => {
-      const { start, pass } = inOutage(defaults);
-      start(loop);
-      pass(10);
-      assert.deepEqual([counts.beats, counts.seconds], [100, 10]);
-    });
-
-  test(`a timer that has sent mails once stops no other timer (${defaults})`, () => {
-    const { start, pass } = inOutage(defaults);
-    start("once");
+for (const heartbeat of ["ping", "echo", "pingPeer"])
+  test(`a timer that sends ${heartbeat} stops no timer of its tenant`, () => {
+    const { start, pass } = inOutage();
+    start("repeat", heartbeat, 100);
+    start("nap");
     pass(10);
-    assert.deepEqual([counts.mails, counts.seconds], [100, 10]);
+    assert.deepEqual([counts.beats, counts.seconds, counts.naps], [100, 10, 1]);
   });
-}
 
-test('before "0.7", even a timer whose messages come back as mails goes on', () => {
-  const { start, pass } = inOutage("0.6");
-  start("repeat", "page", 2_000);
+for (const loop of ["pingLoop", "sleepLoop", "effectLoop", "selfMessages"])
+  test(`the heartbeats of ${loop} go on`, () => {
+    const { start, pass } = inOutage();
+    start(loop);
+    pass(10);
+    assert.deepEqual([counts.beats, counts.seconds], [100, 10]);
+  });
+
+test("a timer that has sent mails once stops no other timer", () => {
+  const { start, pass } = inOutage();
+  start("once");
   pass(10);
-  assert.deepEqual([counts.beats, counts.seconds], [5, 10]);
+  assert.deepEqual([counts.mails, counts.seconds], [100, 10]);
 });
 
 for (const detour of ["none", "effect", "sleep", "member"] as const)
   test(`a timer is paused if its messages come back as mails, with the detour ${detour}`, () => {
-    const { start, pass } = inOutage(newestDefaults);
+    const { start, pass } = inOutage();
     start("repeat", "page", 500, detour);
     pass(10);
     assert.ok(counts.beats >= 1 && counts.beats <= 2, `it has fired ${counts.beats} times`);
   });
 
 test("a timer sends no more messages to another node than its tenant could take back", () => {
-  const { start, pass } = inOutage(newestDefaults);
+  const { start, pass } = inOutage();
   start("repeat", "pageToPeer", 50);
   pass(10);
   assert.ok(counts.beats >= 8 && counts.beats <= 11, `it has sent ${20 * counts.beats} messages in 10 s`);

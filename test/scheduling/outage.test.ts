@@ -5,8 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
-import type { DefaultsVersion } from "#maceken/service/defaults.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range } from "./tenants.ts";
 
@@ -108,18 +106,18 @@ class Tenant extends Mailbox {
 }
 
 /** Without `sleep`, the mails stay in memory, as they do while a try hangs and keeps their key awake. */
-const shop = (sleep: boolean, defaults: DefaultsVersion = newestDefaults) =>
-  app({ version: 1, defaults })
+const shop = (sleep: boolean) =>
+  app({ version: 1 })
     .service("front", () => new Hub())
     .service("back", () => new Hub())
     .keyed("orgs/:org", Tenant, { sleep })
     .keyed("orgs/:org/members/:id", Member, { sleep })
     .outside(effects);
 
-function inOutage(chosen: Route, defaults: DefaultsVersion = newestDefaults): KernelOnFiles {
+function inOutage(chosen: Route): KernelOnFiles {
   route = chosen;
   mailed = [];
-  const node = new KernelOnFiles(shop(false, defaults), {
+  const node = new KernelOnFiles(shop(false), {
     audit: "off",
     limits: { pinnedBytes: 100_000, turnsPerStep: 4 },
   });
@@ -151,43 +149,33 @@ function assertDrains(node: KernelOnFiles, tenants: readonly string[], pages = p
 
 const one = { mail: ["front"], login: ["front"] };
 const chain = { mail: ["front", "back"], login: ["front", "back"] };
-/** Before "0.7", the login's second message must not overtake the mails, so they all run. */
 const onward = { mail: ["front"], login: ["front", "back"] };
 const all = ["loop", "twoLoops", "timers", "selfMessages", "effectLoop"];
-const routes: [title: string, route: Route, producers: string[], versions?: DefaultsVersion[]][] = [
+const routes: [title: string, route: Route, producers: string[]][] = [
   ["one service", one, all],
   ["a chain of services", chain, ["loop", "selfMessages"]],
   ["a chain that forwards the login", { ...chain, forwards: true }, ["loop"]],
   ["a chain, to a member", { ...chain, isToMember: true }, ["loop"]],
   ["a service that awaits each mail", { ...one, isAwaited: true }, ["loop"]],
-  ["a service that passes the login on", onward, ["timers", "effectLoop"]],
+  ["a service that passes the login on", onward, all],
   ["a service that passes the login on, to a member", { ...onward, isToMember: true }, ["loop", "selfMessages"]],
-  ["a service that passes the login on", onward, ["loop", "twoLoops", "selfMessages"], [newestDefaults]],
-  [
-    "a service that passes the login on, and awaits each mail",
-    { ...onward, isAwaited: true },
-    ["loop"],
-    [newestDefaults],
-  ],
+  ["a service that passes the login on, and awaits each mail", { ...onward, isAwaited: true }, ["loop"]],
 ];
 
-for (const [title, chosen, producers, versions = ["0.6", newestDefaults] as const] of routes)
-  for (const defaults of versions)
-    for (const producer of producers.filter((each) => each !== "timers" || defaults !== "0.6"))
-      test(`logins do not drive the producer ${producer} through ${title} (${defaults})`, () => {
-        const node = inOutage(chosen, defaults);
-        node.call(`${org("large")}.${producer}`);
-        logIn(node, 100);
-        const before = mailed.length;
-        logIn(node, 0);
-        assert.equal(mailed.length, before, "further logins add no mail");
-        node.setMemory({ shortage: "memory is short", isPaused: false });
-        logIn(node, 1_000);
-        // With "0.6", the pages that are under way, one at each service, run before their producer is known.
-        const maxPages = defaults === "0.6" ? 3 + chosen.mail.length : 3;
-        assert.ok(mailed.length <= maxPages * pageSize, `${mailed.length} mails are queued`);
-        assertDrains(node, ["large"]);
-      });
+for (const [title, chosen, producers] of routes)
+  for (const producer of producers)
+    test(`logins do not drive the producer ${producer} through ${title}`, () => {
+      const node = inOutage(chosen);
+      node.call(`${org("large")}.${producer}`);
+      logIn(node, 100);
+      const before = mailed.length;
+      logIn(node, 0);
+      assert.equal(mailed.length, before, "further logins add no mail");
+      node.setMemory({ shortage: "memory is short", isPaused: false });
+      logIn(node, 1_000);
+      assert.ok(mailed.length <= 3 * pageSize, `${mailed.length} mails are queued`);
+      assertDrains(node, ["large"]);
+    });
 
 test("several heavy tenants stay slowed down, also after a restart", () => {
   const node = inOutage(chain);

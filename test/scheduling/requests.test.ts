@@ -6,10 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { TokenBucketQueue } from "#maceken/node/live/token-bucket-queue.js";
-import type { DefaultsVersion } from "#maceken/service/defaults.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { events, hears, run } from "../browser/live-harness.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
@@ -40,9 +38,9 @@ class ScannedSeat extends Scanned {
   }
 }
 
-function scanned(defaults: DefaultsVersion, fair = true, wasUnnamed?: true) {
+function scanned(fair = true, wasUnnamed?: true) {
   ran = [];
-  return app({ version: 1, defaults, fair })
+  return app({ version: 1, fair })
     .service("reports", () => new Scanned())
     .keyed("orgs/:org", ScannedOrg, { wasUnnamed })
     .keyed("orgs/:org/seats/:id", ScannedSeat, { needsOwner: false });
@@ -55,18 +53,9 @@ function enqueue(node: KernelOnFiles, service: string, label: string, mustRead?:
 }
 
 for (const [title, make, expected] of [
-  ["owners take turns", () => scanned(newestDefaults), "a1 b1 live named a2 b2 a3"],
-  [
-    "an owner with `wasUnnamed` keeps one order with its keys",
-    () => scanned(newestDefaults, true, true),
-    "a1 b1 live named a2 b2 a3",
-  ],
-  ['with "0.6", only a live query overtakes requests', () => scanned("0.6"), "a1 live a2 a3 b1 b2 named"],
-  [
-    "without `fair`, only a live query overtakes requests",
-    () => scanned(newestDefaults, false),
-    "a1 live a2 a3 b1 b2 named",
-  ],
+  ["owners take turns", () => scanned(), "a1 b1 live named a2 b2 a3"],
+  ["an owner with `wasUnnamed` keeps one order with its keys", () => scanned(true, true), "a1 b1 live named a2 b2 a3"],
+  ["without `fair`, only a live query overtakes requests", () => scanned(false), "a1 live a2 a3 b1 b2 named"],
 ] as const)
   test(title, () => {
     const node = new KernelOnFiles(make(), { audit: "off" });
@@ -81,7 +70,7 @@ for (const [title, make, expected] of [
   });
 
 test("the limit of waiting requests refuses only the owner that has filled it, and a repetition runs once", () => {
-  const node = new KernelOnFiles(scanned(newestDefaults), {
+  const node = new KernelOnFiles(scanned(), {
     audit: "off",
     limits: { maxWaitingRequests: 200, turnsPerStep: 1 },
   });
@@ -98,7 +87,7 @@ test("the limit of waiting requests refuses only the owner that has filled it, a
 });
 
 test("the answer to a small tenant leaves before the next scan begins", async () => {
-  const { node } = await run(scanned(newestDefaults));
+  const { node } = await run(scanned());
   const orgs = node.client("orgs");
   const scans = range(8).map(() => orgs("big").scan("big", 15));
   await scans[1];
@@ -109,7 +98,7 @@ test("the answer to a small tenant leaves before the next scan begins", async ()
 });
 
 test("a tenant's first live answer waits for none of another tenant's slow queries", async (t) => {
-  const { url } = await run(scanned("0.6"));
+  const { url } = await run(scanned());
   const listen = (tenant: string, id: number, ms: number) =>
     events(t, `${url}/orgs/${tenant}/seats/${id}/scan?args=["${tenant}",${ms}]`);
   await hears(await listen("big", 0, 500), "big");

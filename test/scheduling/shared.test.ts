@@ -7,8 +7,6 @@ import { describe, test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import type { DefaultsVersion } from "#maceken/service/defaults.js";
-import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
@@ -77,8 +75,8 @@ class Member extends Actor {
   }
 }
 
-const actors = (fair: boolean, setting: { defaults?: DefaultsVersion } = {}) =>
-  app({ version: 1, fair, ...setting })
+const actors = (fair: boolean) =>
+  app({ version: 1, fair })
     .service("audit", () => new Actor("audit"))
     .service("gateway", () => new Actor("gateway"))
     .keyed("orgs/:org", Tenant)
@@ -92,8 +90,8 @@ const shortage = { shortage: "memory is short", isPaused: false };
 const toBig = (method: Send[1], keys = 4, text = ""): Send[] =>
   range(100).map((at) => [seat("big", at % keys), method, `${at} ${text}`]);
 
-function withHeavyOwner(fair = true, sleeps = false, setting: { defaults?: DefaultsVersion } = {}): KernelOnFiles {
-  const node = new KernelOnFiles(actors(fair, setting), {
+function withHeavyOwner(fair = true, sleeps = false): KernelOnFiles {
+  const node = new KernelOnFiles(actors(fair), {
     audit: "off",
     limits: { backlogBytes },
     sleepsNow: () => sleeps,
@@ -107,17 +105,15 @@ function withHeavyOwner(fair = true, sleeps = false, setting: { defaults?: Defau
 describe("a light owner is answered at once", () => {
   for (const shared of ["audit", org("common")])
     for (const sleeps of [false, true])
-      for (const defaults of ["0.6", newestDefaults] as const)
-        test(`by ${shared}, for which the heavy owner has a message${sleeps ? ", while keys sleep" : ""} (${defaults})`, () => {
-          const node = withHeavyOwner(true, sleeps, { defaults });
-          node.call(`${big}.send`, [[...toBig("mail"), [shared, "note"], ...toBig("mail")]]);
-          assert.equal(seen.length, 5);
-          assert.equal(node.call(`${small}.ask`, [["gateway", shared]]), "done");
-          // Before "0.7", the note cannot overtake the mails that were sent before it.
-          assert.equal(seen.length, defaults === "0.6" ? 101 : 6, "only the messages in the way have run");
-          node.pass(defaults === "0.6" ? 6_000 : 12_000);
-          assert.equal(seen.length, 201);
-        });
+      test(`by ${shared}, for which the heavy owner has a message${sleeps ? ", while keys sleep" : ""}`, () => {
+        const node = withHeavyOwner(true, sleeps);
+        node.call(`${big}.send`, [[...toBig("mail"), [shared, "note"], ...toBig("mail")]]);
+        assert.equal(seen.length, 5);
+        assert.equal(node.call(`${small}.ask`, [["gateway", shared]]), "done");
+        assert.equal(seen.length, 6, "only the messages in the way have run");
+        node.pass(12_000);
+        assert.equal(seen.length, 201);
+      });
 
   for (const path of [["gateway"], ["gateway", "audit"], [seat("big", 3)]])
     test(`through ${path.join(" and ")}, while the gateway's messages to the heavy owner wait`, () => {
@@ -154,20 +150,6 @@ test("in a shortage, a call passes the messages to the heavy owner, and none of 
   assert.equal(seen.length, 200);
 });
 
-test('in a shortage before "0.7", the messages in the way run unless they add waiting work', () => {
-  const node = withHeavyOwner(true, false, { defaults: "0.6" });
-  node.setMemory(shortage);
-  node.call("gateway.send", [toBig("note")]);
-  assert.equal(seen.length, 0);
-  assert.equal(node.call(`${small}.ask`, [["gateway"]]), "done");
-  node.call("gateway.send", [toBig("mail")]);
-  const answer = node.ask(`${small}.ask`, [["gateway"]]);
-  node.pass(5_000);
-  assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [["audit"]])], [105, "done"]);
-  node.setMemory({ shortage: undefined, isPaused: false });
-  assert.equal(shown(answer()), "done");
-});
-
 test("in a shortage, another owner can still read from the heavy one", () => {
   const node = withHeavyOwner();
   node.setMemory(shortage);
@@ -186,14 +168,11 @@ test("a loop through a shared service is slowed down, and stops in a shortage", 
 });
 
 for (const path of [["gateway"], ["gateway", "audit"]])
-  test(`a call through ${path.join(" and ")} overtakes the messages to the heavy owner only from "0.7" on`, () => {
-    const counts = (["0.6", newestDefaults] as const).map((defaults) => {
-      const node = withHeavyOwner(true, false, { defaults });
-      node.call("gateway.send", [toBig("mail")]);
-      assert.equal(node.call(`${small}.ask`, [path]), "done");
-      return seen.length;
-    });
-    assert.deepEqual(counts, [100, 5]);
+  test(`a call through ${path.join(" and ")} overtakes the messages to the heavy owner`, () => {
+    const node = withHeavyOwner();
+    node.call("gateway.send", [toBig("mail")]);
+    assert.equal(node.call(`${small}.ask`, [path]), "done");
+    assert.equal(seen.length, 5);
   });
 
 test("large messages that wait for the heavy owner do not make their sender heavy", () => {
@@ -204,42 +183,41 @@ test("large messages that wait for the heavy owner do not make their sender heav
   assert.equal(node.call("gateway.ask", [[]]), "done");
 });
 
-for (const defaults of ["0.6", newestDefaults] as const)
-  test(`messages between light owners never wait, and all keep the order of "${defaults}"`, () => {
-    const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
-    const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), {
-      minLength: 5,
-    });
-    const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
-    fc.assert(
-      fc.property(requests, (drawn) => {
-        const node = withHeavyOwner(true, false, { defaults });
-        let count = 0;
-        for (const [from, targets, meetsShortage] of drawn) {
-          const sends = targets.map((to): Send => [to, "mail", `${ownerOf(from)} ${count++}`]);
-          node.call(`${from}.send`, [sends]);
-          for (const [to, , text] of sends)
-            if (ownerOf(from) !== big && ownerOf(to) !== big) assert.ok(seen.some((each) => each.text === text));
-          if (!meetsShortage) continue;
-          node.setMemory(shortage);
-          node.call(`${small}.ask`, [[from, "audit"]]);
-          node.setMemory({ shortage: undefined, isPaused: false });
-        }
-        node.pass(10_000);
-        assert.equal(seen.length, count);
-        const last = new Map<string, number>();
-        for (const { to, text } of seen) {
-          const [from, number] = text.split(" ");
-          const mayBePassed = defaults === newestDefaults && to.startsWith("big");
-          for (const group of [mayBePassed ? `from ${from} to big` : `from ${from}`, `to ${to}`]) {
-            assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
-            last.set(group, Number(number));
-          }
-        }
-      }),
-      { numRuns: 15 },
-    );
+test("messages between light owners never wait, and only those to the heavy owner are overtaken", () => {
+  const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
+  const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), {
+    minLength: 5,
   });
+  const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
+  fc.assert(
+    fc.property(requests, (drawn) => {
+      const node = withHeavyOwner();
+      let count = 0;
+      for (const [from, targets, meetsShortage] of drawn) {
+        const sends = targets.map((to): Send => [to, "mail", `${ownerOf(from)} ${count++}`]);
+        node.call(`${from}.send`, [sends]);
+        for (const [to, , text] of sends)
+          if (ownerOf(from) !== big && ownerOf(to) !== big) assert.ok(seen.some((each) => each.text === text));
+        if (!meetsShortage) continue;
+        node.setMemory(shortage);
+        node.call(`${small}.ask`, [[from, "audit"]]);
+        node.setMemory({ shortage: undefined, isPaused: false });
+      }
+      node.pass(10_000);
+      assert.equal(seen.length, count);
+      const last = new Map<string, number>();
+      for (const { to, text } of seen) {
+        const [from, number] = text.split(" ");
+        const mayBePassed = to.startsWith("big");
+        for (const group of [mayBePassed ? `from ${from} to big` : `from ${from}`, `to ${to}`]) {
+          assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
+          last.set(group, Number(number));
+        }
+      }
+    }),
+    { numRuns: 15 },
+  );
+});
 
 for (const fair of [true, false])
   test(`a heavy owner's timers and messages that add no work are not slowed down (fair: ${fair})`, () => {

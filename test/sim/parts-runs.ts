@@ -13,7 +13,6 @@ import { between, oneOf, SeededChoices } from "#maceken/sim/time/choices.js";
 import type { TraceLine } from "#maceken/sim/time/timeline.js";
 import { findAnyService } from "#maceken/sim/world/whole-state.js";
 import { World } from "#maceken/sim/world.js";
-import { weightedDefaults } from "../lib/defaults.ts";
 import { cartsOf, keys, type Talker, talkers } from "./parts-world.ts";
 
 interface Asked {
@@ -50,8 +49,7 @@ const tight = {
 export async function deployedRun(seed: number, trace?: (line: TraceLine) => void): Promise<DeployedRun> {
   const choices = new SeededChoices(seed);
   const count = oneOf(choices, [2, 4], "parts");
-  const defaults = oneOf(choices, weightedDefaults, "defaults");
-  const next = cartsOf(2, defaults) as unknown as AppDefinition;
+  const next = cartsOf(2) as unknown as AppDefinition;
   const parts = Array.from({ length: count }, (_, index) => nameOfPart("carts", index));
   const drawn = drawSettings(choices, oneOf(choices, [300, 3_000], "horizon"));
   const settings = { ...drawn, limits: { ...drawn.limits, ...oneOf(choices, [{}, tight], "limits") } };
@@ -65,7 +63,7 @@ export async function deployedRun(seed: number, trace?: (line: TraceLine) => voi
       downMs: 100,
     }),
   );
-  const run: World = new World(talkers(count, { defaults }), {
+  const run: World = new World(talkers(count), {
     choices,
     settings,
     plan: [...drawPlan(choices, { nodes: [...parts, "shop"], parts, kinds, horizonMs, maxFaults: 10 }), ...moves],

@@ -4,7 +4,6 @@
  */
 import { type Address, app, ref, Service, type Messages } from "#maceken/index.js";
 import { always, call, eventuallyAlways, world, type WorldDefinition, type WorldView } from "#maceken/sim/sim.js";
-import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 
 export const keys = ["ann", "ben", "cy", "dee", "eve"];
 const addresses: readonly Address[] = [...keys.map((key) => `carts/${key}` as const), "carts/list", "shop/desk"];
@@ -63,8 +62,8 @@ export class Talker extends Service {
   }
 }
 
-export const cartsOf = (version: number, defaults: TestDefaults) =>
-  app({ version, defaults })
+export const cartsOf = (version: number) =>
+  app({ version })
     .keyed(() => new Talker(version))
     .service("list", () => new Talker(version));
 const shop = app({ version: 1 }).service("desk", () => new Talker(1));
@@ -85,15 +84,12 @@ function allIsHeard(view: WorldView): boolean {
   );
 }
 
-export function talkers(
-  parts = 4,
-  { defaults }: { defaults: TestDefaults } = { defaults: newestDefaults },
-): WorldDefinition {
+export function talkers(parts = 4): WorldDefinition {
   const at = (number: number): Address => addresses[number % addresses.length]!;
   const calls = (first: number, stride: number) =>
     addresses.map((_, n) => call<Talker>(at(first + n)).talk([at(first + n + stride), at(first + 2 * n), at(n + 6)]));
   return world({
-    nodes: { carts: { app: cartsOf(1, defaults), parts }, shop },
+    nodes: { carts: { app: cartsOf(1), parts }, shop },
     clients: { one: calls(0, 1), two: calls(3, 3), three: calls(6, 5) },
     properties: [
       always("each message comes once, in order, and from its sender", nothingIsWrong),

@@ -29,7 +29,6 @@ import {
 import { World } from "#maceken/sim/world.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { shops } from "./worlds.ts";
 import { appOf, Clock, Counter, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 import { RecordedChoices, ReplayedChoices } from "./recorded-choices.ts";
@@ -309,29 +308,21 @@ describe("a handler that looks behind the world's back", () => {
     ({ kept }) => void kept.push(Date.now(), new Date().getTime(), Math.random(), new Date(5).getTime()),
   );
   const count = script(() => ++outside);
-  const worldOf = (script: number, { defaults }: { defaults: TestDefaults } = { defaults: newestDefaults }) =>
+  const worldOf = (script: number) =>
     world({
-      nodes: { only: app({ version: 1, defaults }).service("peeper", () => new Scripted([])) },
+      nodes: { only: app({ version: 1 }).service("peeper", () => new Scripted([])) },
       clients: { ann: Array.from({ length: 5 }, () => call<Scripted>("only/peeper").run(script)) },
     });
 
-  async function assertRefused(does: () => unknown, defaults: TestDefaults): Promise<void> {
-    const definition = worldOf(
-      script(() => void does()),
-      { defaults },
-    );
-    const { violation } = await simulate(definition, { seeds: 1, faults: [] });
-    assert.equal(violation?.property, "MK_NONDETERMINISTIC");
-    assert.match(violation.what, /only: peeper\.run: a handler used .*simulate\.long\.test\.ts:\d+/);
-  }
-
   for (const [what, does] of Object.entries(doings))
-    test(`is told that ${what} is not the world's, with its line`, () => assertRefused(does, newestDefaults));
+    test(`is told that ${what} is not the world's, with its line`, async () => {
+      const definition = worldOf(script(() => void does()));
+      const { violation } = await simulate(definition, { seeds: 1, faults: [] });
+      assert.equal(violation?.property, "MK_NONDETERMINISTIC");
+      assert.match(violation.what, /only: peeper\.run: a handler used .*simulate\.long\.test\.ts:\d+/);
+    });
 
-  for (const [what, makeId] of Object.entries(randomIds)) {
-    test(`is told without \`defaults\` that ${what} is not the world's, with its line`, () =>
-      assertRefused(makeId, noDefaults));
-
+  for (const [what, makeId] of Object.entries(randomIds))
     test(`gets the values of ${what} from the seed`, async () => {
       const ids: string[] = [];
       const definition = worldOf(script(() => void ids.push(makeId())));
@@ -345,7 +336,6 @@ describe("a handler that looks behind the world's back", () => {
       assert.deepEqual(await idsOf(3), first);
       assert.notDeepEqual(await idsOf(4), first);
     });
-  }
 
   test("gets the world's time and chance", async () => {
     const first = await simulate(worldOf(look), { seed: 3, seeds: 2 });

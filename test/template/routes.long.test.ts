@@ -158,35 +158,3 @@ test("bad input gets no 503 on any route", async () => {
   await send("POST", "/admin/update-user", { userId: await ann.id(), data: { email: (await site.user("ben")).email } });
   assert.deepEqual(failures, []);
 });
-
-test("before 0.9, a key keeps its routes but for credentials, and the other rules are those of 0.8.0", async () => {
-  edit(site.project, "app.ts", '"0.9"', '"0.8"');
-  await site.takeOver();
-  const earlier =
-    inOrganization(`create delete set-active get-full-organization invite-member cancel-invitation accept-invitation
-    get-invitation reject-invitation list-invitations list-user-invitations get-active-member check-slug remove-member
-    update-member-role leave`);
-  const billing = ["upgrade", "cancel", "restore", "list", "success", "billing-portal"].map(
-    (name) => `/subscription/${name}`,
-  );
-  const others = [
-    "/admin/has-permission",
-    "/error",
-    "/ok",
-    "/read-link",
-    "/sign-out",
-    "/stripe/webhook",
-    "/update-session",
-    "/update-user",
-  ];
-  assert.deepEqual(await routesOpenToKeys(), [...listed, ...earlier, ...billing, ...others].sort());
-  const { id, key } = await ann.ok("/auth/api-key/create", {});
-  await nobody.ok(`/auth/api-key/get?id=${id}`, undefined, { "x-api-key": key });
-  assert.equal(await nobody.status(`/auth/api-key/get?id=${id}`, undefined, await newKey()), 403);
-
-  const cy = await site.user("cy");
-  const { token } = (await cy.ok("/auth/get-session")).session;
-  await cy.logIn();
-  assert.match(JSON.stringify(await cy.ok("/auth/list-sessions")), new RegExp(token));
-  await cy.ok("/auth/delete-user", {});
-});

@@ -10,9 +10,8 @@ import { Dialling } from "#maceken/kernel/peers/dialling.js";
 import { Peers } from "#maceken/kernel/peers/peers.js";
 import { trading } from "../faults/kept-calls/simulated.ts";
 import { trade } from "../faults/kept-calls/trade.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 
-const nodes = { a: trade(newestDefaults), b: trade(newestDefaults) };
+const nodes = { a: trade(), b: trade() };
 
 for (const crashed of ["a", "b"] as const)
   test(`the nodes meet again with few dials after ${crashed} has crashed behind a partition`, async (t) => {
@@ -63,6 +62,6 @@ test("the simulator reports dials without end", async (t) => {
   plantLivelock(t);
   // This seed draws the fastest network. In a slower one, the dials take time, and the run ends with messages that are stuck.
   const options = { seed: fastSeed, seeds: 1, faults: [] };
-  const { violation } = await simulate(trading({ a: newestDefaults, b: newestDefaults }), options);
+  const { violation } = await simulate(trading(), options);
   assert.match(violation!.what, message);
 });

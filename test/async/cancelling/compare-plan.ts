@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
-import { hasDefaults, olderDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import type { Difference } from "../compare-program.ts";
@@ -19,14 +18,13 @@ export const cancelledJoins = new Map<string, number>();
 const key = "plans.--1";
 const maxInputs = 60;
 
-export function compareCancelledPlan(seed: number, choices = weightedDefaults): Difference | undefined {
+export function compareCancelledPlan(seed: number): Difference | undefined {
   const random = new Random(seed);
-  const defaults = random.from(choices);
   const plan = randomPlan(random);
-  const model = new PlanModel(plan, hasDefaults(defaults, "0.8"), !olderDefaults.some((each) => each === defaults));
+  const model = new PlanModel(plan);
   let sleeps = false;
-  const node = new KernelOnFiles(planApp(defaults), { sleepsNow: () => sleeps });
-  const history = [`defaults ${defaults}`];
+  const node = new KernelOnFiles(planApp, { sleepsNow: () => sleeps });
+  const history: string[] = [];
   const send = (method: string, ...args: unknown[]): void => {
     history.push(`${method} ${args.join(" ")}`);
     node.call(`${key}.${method}`, args);

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type MaceKenError, type Messages, Service } from "#maceken/index.js";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
-import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { joinKinds } from "./plan.ts";
 
@@ -79,8 +78,8 @@ class Cart extends Service {
 }
 
 /** Returns the error of the cancelled call after a minute, and then the journal. */
-function cancelled(defaults: TestDefaults, kind: Kind, cleanUp: CleanUp, byOperator = false): unknown[] {
-  const node = new KernelOnFiles(app({ version: 1, defaults }).keyed("carts/:id", Cart));
+function cancelled(kind: Kind, cleanUp: CleanUp, byOperator = false): unknown[] {
+  const node = new KernelOnFiles(app({ version: 1 }).keyed("carts/:id", Cart));
   const answer = node.ask(`${key}.checkOut`, [kind, cleanUp]);
   node.pass(10);
   const [{ token }] = callsOfKey(node.kernel.state, key) as [never];
@@ -94,23 +93,14 @@ for (const cleanUp of ["at once", "later", "sent before", "in a nested join"] as
   test(`the message of the clean-up fails with MK_DEADLOCK, and the call ends: ${cleanUp}`, () => {
     for (const kind of joinKinds)
       for (const byOperator of [false, true])
-        assert.deepEqual(
-          cancelled(byOperator ? "0.8" : newestDefaults, kind, cleanUp, byOperator),
-          ["MK_CANCELLED", "MK_DEADLOCK"],
-          kind,
-        );
+        assert.deepEqual(cancelled(kind, cleanUp, byOperator), ["MK_CANCELLED", "MK_DEADLOCK"], kind);
   });
 
 test("the message fails without waiting for the clean-up of other operands", () => {
-  assert.deepEqual(cancelled(newestDefaults, "all", "beside a slow one"), [undefined, "MK_DEADLOCK"]);
+  assert.deepEqual(cancelled("all", "beside a slow one"), [undefined, "MK_DEADLOCK"]);
 });
 
 test("a message is not refused if the call can end without it", () => {
-  assert.deepEqual(cancelled(newestDefaults, "all", "with a time limit"), ["MK_CANCELLED", "MK_TIMED_OUT", "released"]);
-  assert.deepEqual(cancelled(newestDefaults, "all", "goes on"), ["MK_CANCELLED", "released"]);
-});
-
-test('with "0.7", the call ends before the clean-up, whose message then runs', () => {
-  for (const kind of ["all", "race"] as const)
-    assert.deepEqual(cancelled("0.7", kind, "at once"), ["MK_CANCELLED", "released"]);
+  assert.deepEqual(cancelled("all", "with a time limit"), ["MK_CANCELLED", "MK_TIMED_OUT", "released"]);
+  assert.deepEqual(cancelled("all", "goes on"), ["MK_CANCELLED", "released"]);
 });

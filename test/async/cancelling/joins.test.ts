@@ -1,6 +1,5 @@
 /**
- * Goal: no join hides the cancellation of the call that awaits it, and all else about cancelling is as without a join. Before
- * `defaults: "0.8"`, a join takes it for the failure of its operands, with a warning. Method: a key
+ * Goal: no join hides the cancellation of the call that awaits it, and all else about cancelling is as without a join. Method: a key
  * joins helpers that clean up with a message, an effect, a sleep and an event, and writes a journal. Also a sample of the random plans.
  */
 import assert from "node:assert/strict";
@@ -8,7 +7,6 @@ import { describe, it } from "node:test";
 import { app, type Deferred, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
-import { newestDefaults, noDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { seed } from "../../lib/seed.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { compareCancelledPlan } from "./compare-plan.ts";
@@ -216,13 +214,11 @@ class Crew extends Service<typeof effects> {
   }
 }
 
-const shopWith = (defaults: TestDefaults) =>
-  app({ version: 1, defaults }).keyed("crews/:id", Crew, { sleep: true }).outside(effects);
-const shop = shopWith(newestDefaults);
+const shop = app({ version: 1 }).keyed("crews/:id", Crew, { sleep: true }).outside(effects);
 
-function started(job: string, kind?: Kind, message = "start", definition = shop) {
+function started(job: string, kind?: Kind, message = "start") {
   const setting = { sleeps: false };
-  const node = new KernelOnFiles(definition, { sleepsNow: () => setting.sleeps });
+  const node = new KernelOnFiles(shop, { sleepsNow: () => setting.sleeps });
   node.call(`${key}.${message}`, [job, kind]);
   node.pass(10);
   return Object.assign(node, { setting });
@@ -318,14 +314,6 @@ for (const kind of joinKinds)
       assertNothingIsLeft(node);
     });
 
-    it('with "0.8", throws at once if a second cancellation interrupts the clean-up', () => {
-      const node = started("direct", kind, "start", shopWith("0.8"));
-      node.call(`${key}.stop`);
-      node.call(`${key}.stop`);
-      assert.deepEqual(journalAfter(node, 0), ["fast is clean", "job MK_CANCELLED"]);
-      assertNothingIsLeft(node);
-    });
-
     it("goes on if all its functions catch the error", () => {
       assert.deepEqual(journalAfter(stopped("allRecover", kind), 2_000), ["job goes on"]);
     });
@@ -391,85 +379,6 @@ it("one function that lets the error out is enough among hundreds that catch it"
   assert.deepEqual(journalAfter(stopped("many"), 2_500), ["slow is clean", "job MK_CANCELLED"]);
 });
 
-const warningsOf = ({ notes }: KernelOnFiles): string[] =>
-  notes.flatMap(({ level, message }) => (level === "warn" && /cancellation passes/.test(message) ? [message] : []));
-
-it('with "0.8", a join throws after the clean-up, without a warning', () => {
-  for (const kind of joinKinds) {
-    const node = started("direct", kind, "start", shopWith("0.8"));
-    node.call(`${key}.stop`);
-    assert.deepEqual([journalAfter(node, 2_500), warningsOf(node)], [cleanedUp, []]);
-  }
-});
-
-const earlierJournals: Record<Kind, string[]> = {
-  all: ["fast is clean", "job MK_CANCELLED", "slow is clean"],
-  race: ["fast is clean", "job MK_CANCELLED", "slow is clean"],
-  allSettled: ["fast is clean", "slow is clean", "job goes on"],
-  any: ["fast is clean", "slow is clean", "job All promises were rejected"],
-};
-
-const cancellers: Record<string, (definition: typeof shop, kind: Kind) => KernelOnFiles> = {
-  "the program"(definition, kind) {
-    const node = started("direct", kind, "start", definition);
-    node.call(`${key}.stop`);
-    return node;
-  },
-  "an operator, while the key sleeps"(definition, kind) {
-    const node = started("direct", kind, "start", definition);
-    const [{ token }] = callsOfKey(node.kernel.state, key) as [never];
-    node.setting.sleeps = true;
-    node.call(`${key}.read`);
-    node.operate({ kind: "cancelCallOfKey", name: key, token });
-    return node;
-  },
-  "the time limit of a group"(definition, kind) {
-    const node = new KernelOnFiles(definition);
-    node.ask(`${key}.locked`, [kind]);
-    node.pass(1_000);
-    return node;
-  },
-};
-
-for (const defaults of [noDefaults, "0.7"] as const)
-  describe(`with the defaults ${defaults}`, () => {
-    const earlier = shopWith(defaults);
-
-    for (const [name, cancel] of Object.entries(cancellers))
-      it(`a cancellation by ${name} is a failure of the operands, and allSettled and any warn`, () => {
-        for (const kind of joinKinds) {
-          const node = cancel(earlier, kind);
-          assert.deepEqual(journalAfter(node, 2_500), earlierJournals[kind]);
-          const warned = warningsOf(node).map((text) => /Promise\.(\w+).*Crew\.work.*"0\.8"/.exec(text)?.[1]);
-          assert.deepEqual(warned, kind === "allSettled" || kind === "any" ? [kind] : []);
-        }
-      });
-
-    it("the warning also comes for a nested join, and only once", () => {
-      const node = started("nested", "all", "startAndStop", earlier);
-      node.call(`${key}.startAndStop`, ["nested", "all"]);
-      assert.equal(warningsOf(node).length, 1);
-    });
-
-    it("cancelling one operand gives no warning", () => {
-      const node = started("keepsOperand", undefined, "start", earlier);
-      node.call(`${key}.stopOperand`);
-      assert.deepEqual(journalAfter(node, 1_500), ["fast is clean", "rejected,fulfilled", "job goes on"]);
-      assert.deepEqual(warningsOf(node), []);
-    });
-
-    it("a stored barrier stays, and a second cancellation ends it", () => {
-      for (const cancelsAgain of [false, true]) {
-        const node = stopped("direct", "allSettled");
-        node.restart(earlier);
-        if (cancelsAgain) node.call(`${key}.stop`);
-        assert.deepEqual(journalAfter(node, 2_500), cancelsAgain ? ["fast is clean", "job MK_CANCELLED"] : cleanedUp);
-        assertNothingIsLeft(node);
-      }
-    });
-  });
-
 it("random plans follow the model", () => {
   for (let number = 0; number < 25; number++) assert.equal(compareCancelledPlan(seed + number), undefined);
-  for (let number = 0; number < 10; number++) assert.equal(compareCancelledPlan(seed + number, ["0.7"]), undefined);
 });

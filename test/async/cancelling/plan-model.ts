@@ -40,20 +40,12 @@ export class PlanModel {
   readonly cancelledJoins = new Set<string>();
   readonly #tasks: Task[] = [];
   readonly #root: Task;
-  readonly #cancelsJoins: boolean;
-  readonly #sparesCleanUps: boolean;
   #lines: string[] = [];
   #cancelsItself = false;
   #isSelfCancelled = false;
   #hasEnded = false;
 
-  /**
-   * Without `cancelsJoins`, as before `defaults: "0.8"`, joins and time limits take a cancellation for an ordinary failure.
-   * With `sparesCleanUps`, the program cannot cancel a call again while that cleans up.
-   */
-  constructor(plan: Wait, cancelsJoins: boolean, sparesCleanUps: boolean) {
-    this.#sparesCleanUps = sparesCleanUps;
-    this.#cancelsJoins = cancelsJoins;
+  constructor(plan: Wait) {
     const task = this.#begin(plan);
     this.#root = plan.kind === "call" ? task : { plan, awaiting: { task, place: "returned", cleaningUp: new Set() } };
   }
@@ -95,7 +87,8 @@ export class PlanModel {
   cancel(id: number, isByOperator = false): void {
     const task = id === 0 ? this.#root : this.#find(id);
     if (task.result !== undefined) return;
-    if (this.#sparesCleanUps && !isByOperator && task.isCleaningUp === true && cleansUpInBlock(task)) return;
+    // The program cannot cancel a call again while that cleans up.
+    if (!isByOperator && task.isCleaningUp === true && cleansUpInBlock(task)) return;
     if (hasFunction(task)) this.#cancel(task);
     else task.result = "cancelled";
   }
@@ -196,7 +189,7 @@ export class PlanModel {
       result !== undefined &&
       (kind === "race" || (kind === "all" && result !== "ok") || (kind === "any" && result === "ok"));
     const decisive = new Set(results.filter(decides));
-    this.isUndecided ||= (decisive.has("failed") || !this.#cancelsJoins) && decisive.size > 1;
+    this.isUndecided ||= decisive.has("failed") && decisive.size > 1;
     if (decisive.size > 0) task.result = decisive.has("cancelled") ? "cancelled" : [...decisive][0]!;
     else if (!results.includes(undefined)) task.result = kind === "any" ? "failed" : "ok";
   }
@@ -225,12 +218,11 @@ export class PlanModel {
   #cancel(task: Task): void {
     const awaiting = task.awaiting!;
     task.isCleaningUp = true;
-    const functions = awaiting.cancelled ?? this.#functionsAmong(awaiting.task, awaiting);
-    if (this.#cancelsJoins) awaiting.cancelled = functions;
-    const operands = functions.filter(hasFunction);
+    awaiting.cancelled ??= this.#functionsAmong(awaiting.task, awaiting);
+    const operands = awaiting.cancelled.filter(hasFunction);
     if (operands.length === 0) awaiting.isInterrupted = true;
     for (const operand of operands) {
-      if (this.#cancelsJoins) awaiting.cleaningUp.add(operand);
+      awaiting.cleaningUp.add(operand);
       this.#cancel(operand);
     }
   }

@@ -1,6 +1,5 @@
 /** A service that runs a plan (plan.ts) with durable awaits, and notes how each of them ends. */
 import { app, type Deferred, type MaceKenError, type Messages, Service } from "#maceken/index.js";
-import type { TestDefaults } from "../../lib/defaults.ts";
 import type { Call, Result, Wait } from "./plan.ts";
 
 function resultOf(error: unknown): Result {
@@ -89,5 +88,4 @@ export class PlanRunner extends Service {
   }
 }
 
-export const planApp = (defaults: TestDefaults) =>
-  app({ version: 1, defaults }).keyed("plans/:id", PlanRunner, { sleep: true });
+export const planApp = app({ version: 1 }).keyed("plans/:id", PlanRunner, { sleep: true });

@@ -14,7 +14,6 @@ import {
   type Timer,
   volatile,
 } from "#maceken/index.js";
-import { type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 
 /** Each program draws from two or three of these groups, so that the steps of a group meet. */
@@ -51,9 +50,7 @@ export interface Script {
 export interface Program {
   readonly services: readonly Address[];
   readonly isKeyed: boolean;
-  /** With a setting, the apps have `fair`. */
-  readonly defaults: TestDefaults;
-  /** All services are on one node, whose app has `fair` with any setting. */
+  /** All services are on one node, where their owners take turns. */
   readonly isFair?: boolean;
   /** How its services notice a restart. */
   readonly notices: keyof typeof actors;
@@ -206,7 +203,7 @@ export function drawProgram(seed: number): Program {
   };
   const clients = [2, 3].map((most) => ({ to: random.from(named), script: script(most) }));
   const notices = random.from(["not", "not", "not", "by a volatile field", "by restarted()"] as const);
-  return { services, isKeyed: nodes === "keyed", defaults: random.from(weightedDefaults), notices, clients };
+  return { services, isKeyed: nodes === "keyed", notices, clients };
 }
 
 /** Three owners on one node, which send each other messages and set timers. */
@@ -227,16 +224,14 @@ export function drawFairProgram(seed: number): Program {
   };
   const work = services.slice(1).map((to) => send(to, script(step(), report())));
   const clients = [{ to: services[0]!, script: script(...work) }];
-  return { services, isKeyed: false, defaults: random.from(weightedDefaults), isFair: true, notices: "not", clients };
+  return { services, isKeyed: false, isFair: true, notices: "not", clients };
 }
 
-function nodesOf({ services, isKeyed, defaults, isFair, notices }: Program): Parameters<typeof world>[0]["nodes"] {
+function nodesOf({ services, isKeyed, isFair, notices }: Program): Parameters<typeof world>[0]["nodes"] {
   const make = () => new actors[notices]();
-  const a = app({ version: 1, defaults, fair: isFair }).service("it", make).outside(effects);
+  const a = app({ version: 1 }).service("it", make).outside(effects);
   if (isFair === true) return { a: a.service("other", make).service("third", make) };
-  return services.length === 1
-    ? { a }
-    : { a, b: isKeyed ? app({ version: 1, defaults }).keyed(make).outside(effects) : a };
+  return services.length === 1 ? { a } : { a, b: isKeyed ? app({ version: 1 }).keyed(make).outside(effects) : a };
 }
 
 export function worldOf(program: Program, ...properties: Property[]): WorldDefinition {
@@ -262,8 +257,8 @@ export function* stepsOf({ steps }: Script): Iterable<Step> {
   }
 }
 
-export function programInWords({ clients, defaults, notices }: Program): string {
+export function programInWords({ clients, notices }: Program): string {
   const words = ({ name, steps }: Script): string =>
     `${name}[${steps.map(({ kind, to, ms, script }) => `${kind} ${ms}${script === undefined ? "" : ` ${to} ${words(script)}`}`).join(", ")}]`;
-  return `${clients.map(({ to, script }) => `${to} ${words(script)}`).join("; ")}; notices restarts: ${notices}; defaults: ${defaults}`;
+  return `${clients.map(({ to, script }) => `${to} ${words(script)}`).join("; ")}; notices restarts: ${notices}`;
 }

@@ -296,10 +296,10 @@ describe("a mismatch", () => {
       /the rollback of shop is refused: MK_FRAMES_OUTDATED/,
     );
     assert.match((await commit.withoutWorld({ rollback: true })).finding!.what, /the rollback of shop is refused/);
-    // With earlier defaults the rollback is accepted, and leaves a call that cannot go on.
-    const earlier = paying("place() { void this.work(); }", `${hold}, ...{ defaults: "0.8" }`);
-    assert.match(wordsOf(await earlier.withWorld({ rollback: true })), /is rolled back[^]*is left as a dead letter/);
-    const { finding } = await earlier.withoutWorld({ rollback: true });
+    // An app that accepts the loss is rolled back, which leaves a call that cannot go on.
+    const accepting = paying("place() { void this.work(); }", `${hold}, missingMethods: "dead-letters"`);
+    assert.match(wordsOf(await accepting.withWorld({ rollback: true })), /is rolled back[^]*is left as a dead letter/);
+    const { finding } = await accepting.withoutWorld({ rollback: true });
     assert.match(finding!.what, /a call of shop that is held because of .*MK_METHOD_UNKNOWN/);
   });
 

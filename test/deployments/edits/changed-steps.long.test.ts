@@ -1,4 +1,4 @@
-/** Goal: a step that moves and changes is refused only from 0.7 on, and gets a note elsewhere. Method: the edits in changed-steps.ts. */
+/** Goal: a step that moves and changes gets only a note in a take-back, and in a call stored without its actions. Method: the edits in changed-steps.ts. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { changedSteps, shop, verdictOf } from "./changed-steps.ts";
@@ -8,13 +8,11 @@ for (const [index, [before, after, verdict, older]] of changedSteps.entries())
   it(`${before} becomes ${after}`, () => {
     const sleeps = index % 2 === 1;
     const lenient = verdict === "fine" ? "fine" : "note";
-    const earlier = { options: 'defaults: "0.6"' };
     assert.deepEqual(
       {
-        earlierDefaults: verdictOf(shop(before, earlier), shop(after, earlier), sleeps),
         takeBack: verdictOf(shop(before), shop(after, { takesBack: true }), sleeps),
         olderCall: verdictOf(shop(before, { compiled: withoutActions }), shop(after), sleeps),
       },
-      { earlierDefaults: lenient, takeBack: lenient, olderCall: older ?? lenient },
+      { takeBack: lenient, olderCall: older ?? lenient },
     );
   });

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { exitCodeOf } from "#maceken/cli/command/exit-codes.js";
 import { errorOfRefusal, refusalOfError } from "#maceken/cluster/parts/part-messages.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { changedSteps, shop, verdictOf } from "./changed-steps.ts";
+import { withoutActions } from "./older-frames.ts";
 import { finish, repeats, suspended } from "./places.ts";
 
 for (const [index, [before, after, verdict]] of changedSteps.entries())
@@ -18,15 +18,9 @@ it("a changed await that has left its branch is not taken for the one in its pos
   assert.match(verdictOf(before, shop('if (!p) { A("y", 1); A("x", 1) }'), false), /another such call is in its place/);
 });
 
-it("a refusal has the exit code 6 only from 0.7 on, also if it comes from a part", () => {
-  for (const [options, code] of [
-    [`defaults: "${newestDefaults}"`, 6],
-    ['defaults: "0.7"', 6],
-    ['defaults: "0.6"', 1],
-  ] as const) {
-    const error = suspended(shop("A", { options }), false).deploy(shop("B", { options }))!;
-    assert.deepEqual([error, errorOfRefusal(refusalOfError(error), 1)].map(exitCodeOf), [code, code]);
-  }
+it("a refusal has the exit code 6, also if it comes from a part", () => {
+  const error = suspended(shop("A"), false).deploy(shop("B"))!;
+  assert.deepEqual([error, errorOfRefusal(refusalOfError(error), 1)].map(exitCodeOf), [6, 6]);
 });
 
 for (const sleeps of [false, true])
@@ -36,9 +30,9 @@ for (const sleeps of [false, true])
     const late = `${body} | f() {} g() { X }`;
     const resuming = `${late} static resume = { "work#1": "rest" }; async rest(_, reply) { await reply; Y }`;
 
-    it("an older program goes on with all its values, and has its note once", () => {
-      const node = suspended(shop(early, { options: "defaults: undefined" }), sleeps);
-      assert.equal(node.deploy(shop(resuming, { options: "defaults: undefined" })), undefined);
+    it("a call that was stored without its actions goes on with all its values, and has its note once", () => {
+      const node = suspended(shop(early, { compiled: withoutActions }), sleeps);
+      assert.equal(node.deploy(shop(resuming)), undefined);
       assert.match(node.notes("warn").join(), repeats);
       assert.equal(finish(node, shop(late)), "x a1 a2 x b1");
     });

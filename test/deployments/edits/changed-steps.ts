@@ -1,6 +1,5 @@
 /** Edits that move and change a step, and harmless edits that look like them. The call waits at `A`. */
 import assert from "node:assert/strict";
-import { newestDefaults } from "../../lib/defaults.ts";
 import type { Version } from "../../keys/sleep/versions.ts";
 import { program, suspended } from "./places.ts";
 
@@ -9,7 +8,6 @@ export function shop(text: string, more: Version = {}): Version {
   const [body = "", helpers = ""] = text.replace(/(?<![.\w])(mail|charge)\(/g, 'this.turn.outside("$1", ').split(" | ");
   const guarded = body.replace(/^(.*) >> /, "if (this.no) { $1 } ");
   return program(`async work(p, q) { ${guarded} } ${helpers}`, {
-    options: `defaults: "${newestDefaults}"`,
     before: 'const TIPS = "tips"; function bill(turn, n) { return turn.outside("charge", n); }',
     ...more,
   });

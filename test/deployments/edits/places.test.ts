@@ -10,12 +10,6 @@ import { advance, describeCases, finish, program, repeats, retry, skips, suspend
 
 describeCases(false);
 
-it("without `defaults`, a write in a `const` that has moved past the await gets only a note", () => {
-  const older = { options: "defaults: undefined" };
-  const node = suspended(program("const n = X; A; B(n)", older), true);
-  assert.equal(finish(node, program("A; const n = X; B(n)", older)), "x a x b3 (note)");
-});
-
 for (const sleeps of [false, true])
   describe(`a key that is ${sleeps ? "asleep" : "awake"}`, () => {
     it("is taken back over swapped steps, with or without a lower version, but only once", () => {
@@ -85,7 +79,7 @@ for (const sleeps of [false, true])
         const node = suspended(program("const r = A; if (p) B; C(r)"), sleeps, ".");
         const members = /in Order, `(.*?)`/.exec(node.deploy(program(after))!.remedy)![1]!;
         assert.match(members, /^static resume = \{ "work#2": /);
-        // Without the defaults, strict TypeScript would ask for the types of the parameters.
+        // Without default values, strict TypeScript would ask for the types of the parameters.
         assert.match(members, /\(\{ r \} = Object\(\), awaited = Object\(\)\)/);
         assert.equal(finish(node, program(`${after} ${members.replace(/\/\*.*\*\//, "C(r)")}`)), "a b c1");
       });

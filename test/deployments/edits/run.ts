@@ -1,6 +1,5 @@
 /** Suspends a drawn method at each of its awaits, deploys a drawn commit, and compares what the call does with the judge. */
 import assert from "node:assert/strict";
-import { hasDefaults, type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { VersionedNode } from "../../keys/sleep/versions.ts";
 import { drawWorkflow, flagCount } from "./draw.ts";
@@ -23,7 +22,6 @@ interface Trial extends Inputs {
   readonly sleeps: boolean;
   /** Whether the frame is stored as 0.5.0 does it, if the edit allows that. */
   readonly isOlder: boolean;
-  readonly defaults: TestDefaults;
 }
 
 export type Outcome = "continued" | "refused" | "taken back";
@@ -73,7 +71,6 @@ function drawTrials(workflow: Workflow, random: Random): Trial[] {
         stepsBeforeTakeBack,
         sleeps: random.chance(40),
         isOlder: random.chance(40),
-        defaults: random.from(weightedDefaults),
       };
       byStep.set(id, [...(byStep.get(id) ?? []), trial]);
     }
@@ -104,25 +101,22 @@ const movedStep = /places with the (?:call|write)/;
 
 function runTrial(commit: Commit, trial: Trial): Outcome {
   const { before, after } = commit;
-  const options = `defaults: ${JSON.stringify(trial.defaults)}`;
   const judged = new JudgedCall(before, trial);
   const isOlder = trial.isOlder && commit.edits.every(({ fitsOlderFrames }) => fitsOlderFrames);
   const node = new VersionedNode(
-    { order: membersOf(before), options, ...(isOlder && { compiled: withoutFlows }) },
+    { order: membersOf(before), ...(isOlder && { compiled: withoutFlows }) },
     trial.sleeps,
   );
   const advance = (count: number): void => {
     judged.advance(count);
     for (let i = 0; i < Math.min(count, maxSteps); i++) if (!node.call("a", "use")) break;
   };
-  let hasWarned = false;
   const deploy = (workflow: Workflow, takesBack: boolean): boolean => {
     const what = takesBack ? "the take-back" : "the deployment";
-    const refusal = node.deploy({ order: membersOf(workflow), options, version: takesBack ? 1 : 2, takesBack });
+    const refusal = node.deploy({ order: membersOf(workflow), version: takesBack ? 1 : 2, takesBack });
     const hasPlace = hasStep(workflow.body, judged.waitsAt!);
     const said = refusal?.message ?? node.notes("warn").join();
     if (commit.edits.every(({ keepsOrder }) => keepsOrder)) assert.doesNotMatch(said, movedStep);
-    hasWarned ||= refusal === undefined && movedStep.test(said);
     if (refusal === undefined) {
       assert.ok(hasPlace, `${what} has started, although step ${judged.waitsAt} is gone`);
       judged.continueIn(workflow);
@@ -141,8 +135,6 @@ function runTrial(commit: Commit, trial: Trial): Outcome {
   let outcome: Outcome = deploy(after, false) ? "continued" : "refused";
   advance(trial.stepsBeforeTakeBack);
   if (outcome === "continued" && judged.waitsAt !== undefined && deploy(before, true)) outcome = "taken back";
-  // Before "0.7", a step that has moved and changed gets only a warning. Today's rule must then keep the call right.
-  if (hasWarned && !hasDefaults(trial.defaults, "0.7")) return runTrial(commit, { ...trial });
   advance(Infinity);
   const log = node.call("a", "show");
   assert.deepEqual(log, judged.log, `${outcome} with\n  ${log.join(", ")}\ninstead of\n  ${judged.log.join(", ")}`);

@@ -1,14 +1,11 @@
 /** A system under test in which the shop's orders wait for the depot's parcels. */
 import assert from "node:assert/strict";
 import { systemOf } from "#maceken/testing/system-under-test.js";
-import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { trade, type Way } from "./trade.ts";
 
 type Name = "shop" | "depot";
 
 interface Setting {
-  readonly shop?: TestDefaults;
-  readonly depot?: TestDefaults;
   readonly parts?: number;
   readonly limits?: object;
 }
@@ -16,11 +13,11 @@ interface Setting {
 export const idsOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}${at}`);
 
-export async function open({ shop = newestDefaults, depot = newestDefaults, parts = 1, limits }: Setting = {}) {
+export async function open({ parts = 1, limits }: Setting = {}) {
   const notes: string[] = [];
   let shopKernel: any;
   const system: any = await systemOf(
-    { shop: trade(shop), depot: trade(depot) },
+    { shop: trade(), depot: trade() },
     { parts: { shop: parts, depot: parts } },
     (ports) => ({
       limits: { ...ports.limits, ...limits },

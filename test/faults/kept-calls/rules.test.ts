@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { idsOf, open } from "./pair.ts";
 import { trade, ways } from "./trade.ts";
 import { partOf } from "maceken";
@@ -48,22 +47,18 @@ test("an answer from the outage is sent again, one that was acknowledged in lost
   );
 });
 
-for (const defaults of [newestDefaults, "0.8"] as const)
-  test(`under ${defaults}, the error names the node that was restored`, async () => {
-    await using pair = await open({ shop: defaults, depot: defaults });
-    const depot = pair.system.backup("depot");
-    await pair.place(["first"]);
-    const shop = pair.system.backup("shop");
-    await pair.deliver(["first"]);
-    await pair.restore("shop", shop);
-    assert.match(
-      pair.order("first").error.message,
-      /^shop was restored from a backup before it got an answer to depot/,
-    );
-    await pair.place(["second"]);
-    await pair.restore("depot", depot);
-    assert.match(pair.order("second").error.message, /^depot restarted with other data/);
-  });
+test("the error names the node that was restored", async () => {
+  await using pair = await open();
+  const depot = pair.system.backup("depot");
+  await pair.place(["first"]);
+  const shop = pair.system.backup("shop");
+  await pair.deliver(["first"]);
+  await pair.restore("shop", shop);
+  assert.match(pair.order("first").error.message, /^shop was restored from a backup before it got an answer to depot/);
+  await pair.place(["second"]);
+  await pair.restore("depot", depot);
+  assert.match(pair.order("second").error.message, /^depot restarted with other data/);
+});
 
 test("a restored callee keeps the answers that it gives before the first contact, as far as dead letters have room", async () => {
   await using pair = await open({ limits: { maxDeadLetters: 4 } });
@@ -138,27 +133,6 @@ test("the error of a call that has outlasted a restore never says that it did no
   await pair.restore("shop", shop);
   pair.expect(["old"], pair.order("usual").status);
   assert.equal(pair.order("old").error.certainlyDidNotRun, false);
-});
-
-for (const older of ["shop", "depot"] as const)
-  for (const restored of ["shop", "depot"] as const)
-    test(`with older defaults in the ${older}, a restore of the ${restored} fails all calls`, async () => {
-      await using pair = await open({ [older]: "0.8" });
-      await pair.place(idsOf("o", 3));
-      await pair.restore(restored, pair.system.backup(restored));
-      pair.expect(idsOf("o", 3), "MK_PEER_LOST");
-      await pair.deliver(idsOf("o", 3));
-      assert.deepEqual(pair.letters("depot"), []);
-      assert.deepEqual(pair.system.sent("depot/parcels")("o0").length, 2);
-    });
-
-test("calls that were kept get their answers after both apps have gone back to older defaults", async () => {
-  await using pair = await open();
-  await pair.place(["kept"]);
-  await pair.restore("shop", pair.system.backup("shop"));
-  for (const name of ["shop", "depot"]) await pair.system.upgrade(name, trade("0.8", 2));
-  await pair.deliver(["kept"]);
-  pair.expect(["kept"], "delivered");
 });
 
 test("a request that was on its way through part 0 in the backup is not sent again", async () => {

@@ -9,12 +9,10 @@ import type { InternalOptions } from "#maceken/sim/simulate.js";
 import { TurnSends } from "#maceken/turn/current/turn-sends.js";
 import { activeTurn } from "#maceken/turn/running/active-turn.js";
 import { allChannelCalls, type ChannelCalls } from "#maceken/turn/state/peer-tables.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { restores, type Trading, trading } from "./simulated.ts";
 
 const seeds = 25;
-const both: Trading = { a: newestDefaults, b: newestDefaults };
 
 async function firstViolation(given: Trading, fromMs: number, options: InternalOptions = {}) {
   const world = trading(given);
@@ -29,18 +27,14 @@ async function firstViolation(given: Trading, fromMs: number, options: InternalO
 for (const parts of [undefined, 2]) {
   const where = parts === undefined ? "in one piece" : "in parts";
   test(`nodes ${where} keep the rules under restores and all masked faults`, async () => {
-    assert.equal(await firstViolation({ ...both, ...(parts && { parts }) }, 0), undefined);
+    assert.equal(await firstViolation({ ...(parts && { parts }) }, 0), undefined);
   });
 
   test(`in nodes ${where}, calls that are open in all backups go on`, async () => {
-    const given = { ...both, ...(parts && { parts }), keepsLongOrders: true };
+    const given = { ...(parts && { parts }), keepsLongOrders: true };
     assert.equal(await firstViolation(given, 7_000, { faults: [] }), undefined);
   });
 }
-
-test("nodes with different defaults keep the rules", async () => {
-  assert.equal(await firstViolation({ a: newestDefaults, b: "0.8" }, 0), undefined);
-});
 
 /** Changes the tables of open calls in each turn that sends an answer to a peer. */
 function planted(t: TestContext, change: (channel: ChannelCalls) => void): InternalOptions {
@@ -57,7 +51,7 @@ test("the simulator finds a callee that confirms calls which it has answered", a
   const options = planted(t, ({ open }) => {
     for (let call = 1; call < 200; call++) open.add(call);
   });
-  const world = trading({ ...both, mayWait: true });
+  const world = trading({ mayWait: true });
   const schedule = [{ kind: "restored backup", node: "a", atMs: 2_000, ageMs: 3_000 }] as const;
   const { violation } = await simulate(world, { ...options, seeds: 3, faultyMs: 3_000, shrink: false, schedule });
   assert.equal(violation?.property, "a call that outlasts a restore has a handler");
@@ -66,5 +60,5 @@ test("the simulator finds a callee that confirms calls which it has answered", a
 
 test("the world finds a callee that answers old calls whatever their numbers are", async (t) => {
   const options = planted(t, (channel) => void (channel.watermark = Infinity));
-  assert.match((await firstViolation(both, 0, options))!, /^no call gets the answer of another/);
+  assert.match((await firstViolation({}, 0, options))!, /^no call gets the answer of another/);
 });

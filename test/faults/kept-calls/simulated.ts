@@ -1,6 +1,5 @@
 /** A world in which two nodes call each other while they are restored, and the plans of restores for it. */
 import { always, call, type PlannedFault, world } from "maceken/sim";
-import type { TestDefaults } from "../../lib/defaults.ts";
 import { generator } from "../../lib/random.ts";
 import { Order, Parcel, trade } from "./trade.ts";
 
@@ -11,8 +10,6 @@ const longMs = 40_000;
 const orders = 24;
 
 export interface Trading {
-  readonly a: TestDefaults;
-  readonly b: TestDefaults;
   readonly parts?: number;
   /** Whether the long orders must be delivered. */
   readonly keepsLongOrders?: boolean;
@@ -20,7 +17,7 @@ export interface Trading {
   readonly mayWait?: boolean;
 }
 
-export function trading({ a, b, parts, keepsLongOrders = false, mayWait = false }: Trading) {
+export function trading({ parts, keepsLongOrders = false, mayWait = false }: Trading = {}) {
   const ids = Array.from({ length: orders }, (_, at) => `o${at}`);
   const place = (node: string, peer: string, at: number) =>
     call<typeof Order>(`${node}/orders`)(ids[at]!).place(
@@ -37,7 +34,7 @@ export function trading({ a, b, parts, keepsLongOrders = false, mayWait = false 
   const statuses = (view: unknown, some = ids): string[] =>
     all<Order>(view, "orders", some).map(({ status }) => status);
   return world({
-    nodes: { a: { app: trade(a), parts }, b: { app: trade(b), parts } },
+    nodes: { a: { app: trade(), parts }, b: { app: trade(), parts } },
     clients: { ...clientsOf("a", "b"), ...clientsOf("b", "a") },
     properties: [
       always(

@@ -109,10 +109,11 @@ export class Parcel extends Service {
   }
 }
 
-export function trade(defaults: string | undefined, version = 1) {
-  return app({ version, defaults: defaults as "0.8" })
+/** Only a node of 0.9.0 needs `defaults`. */
+export function trade(defaults?: "0.9") {
+  return app({ version: 1, defaults })
     .keyed("orders/:id", Order, { sleep: true })
     .keyed("parcels/:id", Parcel, { sleep: true });
 }
 
-export default trade(process.env["TRADE_DEFAULTS"]);
+export default trade(process.env["TRADE_DEFAULTS"] as "0.9" | undefined);

@@ -4,7 +4,6 @@
  */
 import { app, direct, effect, list, type Messages, Rejection, Service } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import type { TestDefaults } from "../../lib/defaults.ts";
 import { Worker, workerEffects } from "../worker.ts";
 import { type Audit, type BankOrder, capital, maxBalance } from "./bank-model.ts";
 
@@ -179,10 +178,8 @@ class Bank extends Service {
 }
 
 /** It has the worker too, so that a storm can mix both kinds of clients. */
-export function bankAppWith(defaults: TestDefaults): AppDefinition {
-  return app({ version: 1, defaults })
-    .service("worker", () => new Worker())
-    .keyed("banks/:bank", Bank)
-    .keyed("banks/:bank/accounts/:id", Account)
-    .outside(effects) as unknown as AppDefinition;
-}
+export const bankApp = app({ version: 1 })
+  .service("worker", () => new Worker())
+  .keyed("banks/:bank", Bank)
+  .keyed("banks/:bank/accounts/:id", Account)
+  .outside(effects) as unknown as AppDefinition;

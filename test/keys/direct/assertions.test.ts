@@ -1,10 +1,9 @@
 /** Goal: a turn in which an assertion has failed never commits, whatever the program catches. Method: handlers that trip one. */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
-import { assert as assertInvariant, assertionPolicy } from "#maceken/base/assert.js";
+import { test } from "node:test";
+import { assert as assertInvariant } from "#maceken/base/assert.js";
 import { app, Service } from "#maceken/index.js";
 import { KeyedServices } from "#maceken/keys/life/keyed-services.js";
-import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { callee, type Code, hooks, numberOf, refuse, startKeys } from "./scripted-keys.ts";
 
@@ -12,11 +11,6 @@ const trip = () => assertInvariant(false, "planted");
 const failure = { name: "AssertionFailure", message: "planted" };
 /** The compiler has not seen this code, so it has no catch guard. */
 const swallow = new Function("run", "try { run(); } catch {}") as (run: () => void) => void;
-
-function asInProduction(t: TestContext): void {
-  assertionPolicy.areAlwaysFatal = false;
-  t.after(() => void (assertionPolicy.areAlwaysFatal = true));
-}
 
 const handlers: Record<string, Code> = {
   "nobody catches it": trip,
@@ -37,75 +31,36 @@ const handlers: Record<string, Code> = {
 };
 
 for (const [name, handler] of Object.entries(handlers))
-  test(`nothing is stored if ${name}`, (t) => {
-    asInProduction(t);
-    const writeAndTrip: Code = (key) => (key.entries.push(1), handler(key));
-    const older = startKeys({ keys: "asleep", defaults: "0.6" });
-    const { error } = older.wait("a", "run", writeAndTrip);
-    assert.deepEqual(
-      [error.code, error.message],
-      ["MK_ASSERTION_FAILED", "an assertion of MaceKen has failed: planted"],
-    );
-    assert.deepEqual(older.entries("a"), []);
-
-    const newer = startKeys({ keys: "asleep" });
-    assert.throws(() => newer.call("a", writeAndTrip), failure);
-    newer.node.restart();
-    assert.deepEqual(newer.entries("a"), []);
+  test(`nothing is stored if ${name}`, () => {
+    const keys = startKeys({ keys: "asleep" });
+    assert.throws(() => keys.call("a", (key) => (key.entries.push(1), handler(key))), failure);
+    keys.node.restart();
+    assert.deepEqual(keys.entries("a"), []);
   });
 
-test("it ends each node of this project's tests", () => {
-  assert.throws(() => startKeys({ defaults: "0.6" }).call("a", () => swallow(trip)), failure);
-});
-
-test("behind an await it ends the node, and no `catch` block commits", (t) => {
-  asInProduction(t);
+test("behind an await it ends the node, and no `catch` block commits", () => {
   const keys = startKeys();
   assert.throws(() => keys.wait("a", "later", trip, (key) => key.entries.push("caught")), failure);
   keys.node.restart(undefined, { settles: false });
   assert.deepEqual((keys.node.kernel.state.keyed!.get("accounts.--a") as any).entries, []);
 });
 
-test('before "0.7", no `catch` block behind an await commits, and the dead letter names MaceKen', (t) => {
-  asInProduction(t);
-  const keys = startKeys({ defaults: "0.6" });
-  const { error } = keys.wait("a", "later", trip, (key) => key.entries.push("caught"));
-  assert.match(error.message, /an assertion of MaceKen has failed/);
+test("after the commit it ends the node, and the turn gets no record", (t) => {
+  const keys = startKeys();
+  t.mock.method(KeyedServices.prototype, "didCommit", trip, { times: 1 });
+  assert.throws(() => keys.call("a", (key) => key.entries.push(1)), failure);
+  keys.node.restart();
   assert.deepEqual(keys.entries("a"), []);
-  assert.match([...keys.node.kernel.state.dead.values()][0]!.error, /assertion of MaceKen[^]*assertions\.test/);
 });
 
-test('before "0.7", the request may be repeated with its idempotency key', (t) => {
-  asInProduction(t);
-  const { node } = startKeys({ defaults: "0.6" });
-  let runs = 0;
-  const args = [numberOf(() => (runs++ === 0 ? trip() : "done"))];
-  assert.deepEqual(
-    [1, 2].map(() => node.call("desk.run", args, { key: "k" })),
-    ["MK_ASSERTION_FAILED", "done"],
-  );
-});
-
-for (const defaults of ["0.6", newestDefaults] as const)
-  test(`after the commit it ends every node, and the turn gets no record (${defaults})`, (t) => {
-    asInProduction(t);
-    const keys = startKeys({ defaults });
-    t.mock.method(KeyedServices.prototype, "didCommit", trip, { times: 1 });
-    assert.throws(() => keys.call("a", (key) => key.entries.push(1)), failure);
-    keys.node.restart();
-    assert.deepEqual(keys.entries("a"), []);
-  });
-
-test("it ends a start, even if a hook swallows it", (t) => {
-  asInProduction(t);
+test("it ends a start, even if a hook swallows it", () => {
   class Hasty extends Service {
     static readonly messages = {};
     born() {
       swallow(trip);
     }
   }
-  for (const defaults of [noDefaults, newestDefaults])
-    assert.throws(() => new KernelOnFiles(app({ version: 1, defaults }).service("hasty", () => new Hasty())), failure);
+  assert.throws(() => new KernelOnFiles(app({ version: 1 }).service("hasty", () => new Hasty())), failure);
 });
 
 test("a guard that changes its answer is the program's mistake, and no failed assertion", () => {

@@ -1,6 +1,5 @@
 /** Keys and a named service whose handlers and `restarted()` run what a test gives them, on one kernel with real sorted files. */
 import { app, direct, Rejection, Service, volatile } from "#maceken/index.js";
-import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 export type Code = (key: any) => unknown;
@@ -79,17 +78,16 @@ export const callee = (id: string, code: Code, method = "run") =>
   (direct as any)(ScriptedKey, id)[method](numberOf(code));
 
 export interface Setting {
-  readonly defaults?: TestDefaults;
   /** Where the keys "a", "b" and "c" are. Default: awake, and started. */
   readonly keys?: "asleep" | "recovered";
   readonly sleep?: boolean;
 }
 
-export function startKeys({ defaults = newestDefaults, keys, sleep = true }: Setting = {}) {
+export function startKeys({ keys, sleep = true }: Setting = {}) {
   hooks.restarted = undefined;
   hooks.volatile = undefined;
   let sleeps = keys === "asleep";
-  const shop = (app({ version: 1, defaults, parts: false }) as any)
+  const shop = (app({ version: 1, parts: false }) as any)
     .keyed("accounts/:id", ScriptedKey, { sleep })
     .service("desk", () => new Plain());
   const node = new KernelOnFiles(shop, { sleepsNow: () => sleeps });

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { Rejection } from "#maceken/index.js";
 import { activeTurn } from "#maceken/turn/running/active-turn.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { callee, type Code, hooks, numberOf, refuse, type Setting, startKeys } from "./scripted-keys.ts";
 
 type Keys = ReturnType<typeof startKeys>;
@@ -61,20 +60,17 @@ function withRestart(setting: Setting, stores: Code = nothing): Keys {
 
 for (const [name, undo] of Object.entries(undos)) {
   test(`a restarted() that stores nothing counts as done after ${name}`, () => {
-    for (const defaults of ["0.6", newestDefaults] as const)
-      for (const where of ["asleep", "recovered"] as const) {
-        const keys = withRestart({ defaults, keys: where });
-        undo(keys);
-        assert.deepEqual(keys.counts("a"), once, `${defaults}, ${where}`);
-      }
+    for (const where of ["asleep", "recovered"] as const) {
+      const keys = withRestart({ keys: where });
+      undo(keys);
+      assert.deepEqual(keys.counts("a"), once, where);
+    }
   });
 
   test(`a restarted() that stores runs again on new volatile fields after ${name}, or the node warns`, () => {
     const cases: [Setting, number[]][] = [
-      [{ keys: "asleep", defaults: "0.6" }, once],
       [{ keys: "asleep" }, once],
       [{ keys: "recovered" }, once],
-      [{ keys: "recovered", defaults: "0.6" }, twice],
       [{ keys: "recovered", sleep: false }, twice],
     ];
     for (const [setting, counts] of cases) {
@@ -105,7 +101,7 @@ test("no write and no work of a restarted() is mistaken for a change of volatile
 });
 
 test("a restarted() that has thrown runs again on new volatile fields", () => {
-  for (const setting of [{ keys: "asleep", defaults: "0.6" }, { keys: "asleep" }, { keys: "recovered" }] as const)
+  for (const setting of [{ keys: "asleep" }, { keys: "recovered" }] as const)
     for (const [id, code] of [
       ["a", nothing],
       ["desk", () => ignoringErrors(() => callee("a", nothing))],
@@ -139,15 +135,15 @@ const repetitions: Record<string, (keys: Keys) => unknown> = {
 
 for (const [name, repeat] of Object.entries(repetitions))
   test(`a handler runs on new volatile fields after ${name}, or the node warns`, () => {
-    for (const where of ["asleep", "recovered"] as const)
-      for (const [defaults, expected] of [
-        [newestDefaults, [once, 0]],
-        ["0.6", [twice, 1]],
-      ] as const) {
-        const keys = startKeys({ defaults, keys: where });
-        repeat(keys);
-        assert.deepEqual([keys.counts("a"), keys.warnings().length], expected, `${defaults}, ${where}`);
-      }
+    for (const [setting, expected] of [
+      [{ keys: "asleep" }, [once, 0]],
+      [{ keys: "recovered" }, [once, 0]],
+      [{ keys: "recovered", sleep: false }, [twice, 1]],
+    ] as const) {
+      const keys = startKeys(setting);
+      repeat(keys);
+      assert.deepEqual([keys.counts("a"), keys.warnings().length], expected, JSON.stringify(setting));
+    }
   });
 
 test("a named service keeps its volatile fields, and gets one warning", () => {

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { always, call, check, sometimes, world } from "#maceken/check/check.js";
 import { app, direct, isRejection, list, type Messages, partOf, Rejection, Service, volatile } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 
 class Account extends Service {
   static readonly messages: Messages<Account> = { open: { creates: true }, add: true };
@@ -130,10 +129,10 @@ class Purse extends Service {
   }
 }
 
-function purses(defaults: TestDefaults) {
+function purses(sleep = true) {
   const purse = call<typeof Purse>("n/purses")("a");
   return world({
-    nodes: { n: app({ version: 1, defaults }).keyed("purses/:id", Purse) },
+    nodes: { n: app({ version: 1 }).keyed("purses/:id", Purse, { sleep }) },
     clients: { ann: [purse.add(100), purse.add(-150), purse.addLater(-150), purse.add(-150)] },
     properties: [
       always("no purse is overdrawn", (view) =>
@@ -144,8 +143,7 @@ function purses(defaults: TestDefaults) {
 }
 
 test("the checker and the simulator renew volatile fields as a node does", async () => {
-  assert.match(JSON.stringify((await check(purses("0.6"))).violation), /no purse is overdrawn/);
-  assert.equal((await check(purses(newestDefaults))).violation, undefined);
-  for (let seed = 1; seed <= 4; seed++)
-    assert.equal((await simulate(purses(newestDefaults), { seed })).violation, undefined);
+  assert.match(JSON.stringify((await check(purses(false))).violation), /no purse is overdrawn/);
+  assert.equal((await check(purses())).violation, undefined);
+  for (let seed = 1; seed <= 4; seed++) assert.equal((await simulate(purses(), { seed })).violation, undefined);
 });

@@ -4,8 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults } from "../../lib/defaults.ts";
-import { bill, type Edit, newHelper, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
+import { bill, type Edit, newHelper, sleepingFirms, upgraded } from "./firms.ts";
 
 const nextVersion: Edit = ["version: 1", "version: 2"];
 const rare: Edit = ["/* rare */", "this.rank === 119 ? -1 : "];
@@ -72,44 +71,28 @@ test("a change of a package or of unrelated code neither enlarges the sample nor
   }
 });
 
-for (const defaults of ["0.6", newestDefaults])
-  test(`with the defaults ${defaults}, a sign-up does not wait for an \`upgraded\` that leaves its list alone`, (t) => {
-    const { deploy, call, states } = sleepingFirms(
-      t,
-      { a: 60 },
-      [`"${newestDefaults}"`, `"${defaults}"`],
-      ["group: [codeOf(bill)]", "group: [codeOf({ code: bill.code })]"],
-    );
-    deploy(...upgraded("this.spare = 1;"));
-    assert.deepEqual([call(`${bill(200)}.set`, 200), call(`${bill(201)}.set`, 159)], [undefined, "MK_NOT_UNIQUE"]);
-    assert.equal(states()[0], "compared");
-  });
+test("a sign-up does not wait for an `upgraded` that leaves its list alone", (t) => {
+  const { deploy, call, states } = sleepingFirms(t, { a: 60 }, [
+    "group: [codeOf(bill)]",
+    "group: [codeOf({ code: bill.code })]",
+  ]);
+  deploy(...upgraded("this.spare = 1;"));
+  assert.deepEqual([call(`${bill(200)}.set`, 200), call(`${bill(201)}.set`, 159)], [undefined, "MK_NOT_UNIQUE"]);
+  assert.equal(states()[0], "compared");
+});
 
-for (const [defaults, state] of [
-  ["0.6", "rebuilt"],
-  [newestDefaults, "compared"],
-])
-  test(`with the defaults ${defaults}, a helper that visibly changes beside \`upgraded\` admits no duplicate`, (t) => {
-    const { deploy, call, states } = sleepingFirms(
-      t,
-      { a: 60 },
-      [`"${newestDefaults}"`, `"${defaults}"`],
-      stampedHelper,
-    );
-    deploy(newHelper, ...upgraded(""));
-    assert.deepEqual([states()[0], call(`${bill(200)}.set`, 1)], [state, "MK_NOT_UNIQUE"]);
-  });
+test("a helper that visibly changes beside `upgraded` admits no duplicate", (t) => {
+  const { deploy, call, states } = sleepingFirms(t, { a: 60 }, stampedHelper);
+  deploy(newHelper, ...upgraded(""));
+  assert.deepEqual([states()[0], call(`${bill(200)}.set`, 1)], ["compared", "MK_NOT_UNIQUE"]);
+});
 
-for (const [defaults, outcome] of [
-  ["0.6", undefined],
-  [newestDefaults, "MK_NOT_UNIQUE"],
-])
-  test(`with the defaults ${defaults}, a sign-up after a change of an imported helper and of the version gets ${outcome}`, (t) => {
-    const { setting, deploy, call } = sleepingFirms(t, { a: 60 }, [`"${newestDefaults}"`, `"${defaults}"`]);
-    setting.helpersHash = "new";
-    deploy(newHelper, ...upgraded(""));
-    assert.equal(call(`${bill(200)}.set`, 1), outcome);
-  });
+test("a sign-up after a change of an imported helper and of the version admits no duplicate", (t) => {
+  const { setting, deploy, call } = sleepingFirms(t);
+  setting.helpersHash = "new";
+  deploy(newHelper, ...upgraded(""));
+  assert.equal(call(`${bill(200)}.set`, 1), "MK_NOT_UNIQUE");
+});
 
 test("after a change of a package, an owner does not wait again for a comparison that has passed it", (t) => {
   const { node, setting, deploy, restart, call, states } = sleepingFirms(t, { a: 30, b: 90 });
@@ -125,12 +108,12 @@ test("after a change of a package, an owner does not wait again for a comparison
   assert.deepEqual([call("decide").rows, states()], [[1], ["complete", "complete", "complete"]]);
 });
 
-test("only the defaults 0.7 take the small sample at a restart", (t) => {
-  const setting: Edit = ["=> bill.code;", "=> (bill.code === 103 ? 1 : bill.code);"];
-  const statesAfterRestart = (...always: Edit[]): string[] => {
-    const { restart, states } = sleepingFirms(t, { a: 60 }, ...always);
-    restart(setting);
+test("a restart takes the small sample, unless the program has no hash", (t) => {
+  const statesAfterRestart = (programHash: string | undefined): string[] => {
+    const { setting, restart, states } = sleepingFirms(t);
+    setting.programHash = programHash;
+    restart(["=> bill.code;", "=> (bill.code === 103 ? 1 : bill.code);"]);
     return states();
   };
-  assert.deepEqual([statesAfterRestart()[1], statesAfterRestart(oldDefaults)[1]], ["complete", "rebuilt"]);
+  assert.deepEqual([statesAfterRestart("")[1], statesAfterRestart(undefined)[1]], ["complete", "rebuilt"]);
 });

@@ -4,7 +4,6 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { keyFigures } from "#maceken/observe/state/key-figures.js";
 import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
 import { limitBatches } from "../../lib/batch-size.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "../../lib/kernel-on-files.ts";
 
@@ -39,7 +38,6 @@ export const upgraded = (code: string): Edit[] => [
 ];
 export const newHelper: Edit = ["=> bill.code;", "=> (bill.code === 159 ? 1 : bill.code);"];
 const usualSizes = { ...sampleSizes };
-export const oldDefaults: Edit = [`"${newestDefaults}"`, '"0.6"'];
 export const bill = (id: number): string => nameOfPath(["firms", "a", "bills", `${id}`]);
 
 export function sleepingFirms(t: TestContext, sizes: Record<string, number> = { a: 60 }, ...always: Edit[]) {

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { enoughMemory } from "#maceken/kernel/contract/kernel-options.js";
 import { countDueKeys } from "#maceken/turn/sorted/code-tags.js";
-import { bill, type Edit, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
+import { bill, type Edit, sleepingFirms, upgraded } from "./firms.ts";
 import { shown } from "../../lib/kernel-on-files.ts";
 
 test("after a failed upgrade, other keys are still written without waking, and so is that key once it is repaired", (t) => {
-  const { node, deploy, call } = sleepingFirms(t, { a: 9 }, oldDefaults);
+  const { node, deploy, call } = sleepingFirms(t, { a: 9 });
   const awake = (): string[] => [...node.kernel.state.keyed!.keys()];
   const dropsOne: Edit = [
     "list((bill) => ({ group: [0], order: bill.rank, row: bill.rank }))",
@@ -36,7 +36,6 @@ for (const [shortageMs, meanwhile] of [
     const { node, setting, deploy, call } = sleepingFirms(
       t,
       { a: 9 },
-      oldDefaults,
       ["let codeOf", "const office = { log: [] }; let codeOf"],
       ["this.rank = code;", "this.rank = code; this.office = office;"],
       ['.keyed("firms/:firm"', '.service("desk", () => new Desk()).keyed("firms/:firm"'],
@@ -57,23 +56,27 @@ for (const [shortageMs, meanwhile] of [
     assert.deepEqual([call("lowest", 0), countDueKeys(node.kernel.state), early], [[100], 0, meanwhile]);
   });
 
+/** The group of `inOrder` names the field that the upgrade writes, so the list is rebuilt. */
+const namesSpare: Edit = ["({ order: codeOf(bill)", "({ group: [].slice(bill.spare), order: codeOf(bill)"];
+
 for (const [what, edits] of [
-  ["a rebuild", [oldDefaults]],
+  ["a rebuild", [namesSpare]],
   ["a comparison", []],
   [
     "keys with suspended calls",
     [
-      oldDefaults,
+      namesSpare,
       ["this.rank = code; }", "this.rank = code; void this.wait(); } async wait() { await this.turn.sleep(1e9); }"],
     ],
   ],
 ] as [string, Edit[]][])
   test(`a full outbox stops the upgrades in the background, but no reader, with ${what}`, (t) => {
-    const { node, setting, deploy, restart } = sleepingFirms(t, { a: 20, b: 20, c: 20 }, ...edits);
+    const { node, setting, deploy, restart, states } = sleepingFirms(t, { a: 20, b: 20, c: 20 }, ...edits);
     const sentCount = (): number => node.kernel.channels.get("crm")!.outbox.length;
     const step = upgraded('this.spare++; void ref("crm/desk").note("x".repeat(1_000));');
     setting.limits = { ...setting.limits, outboxQuotaBytes: 8_000 };
     deploy(...step);
+    assert.equal(states()[1], edits.includes(namesSpare) ? "rebuilt" : "compared");
     node.pass(5_000);
     const outcome = node.ask("firms.--b.decide");
     node.pass(100);

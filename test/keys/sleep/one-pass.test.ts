@@ -9,11 +9,16 @@ import { keyFigures } from "#maceken/observe/state/key-figures.js";
 import { keyMetricsText } from "#maceken/observe/state/metrics.js";
 import { sampleSleepers } from "#maceken/lists/rebuild/sleeper-sample.js";
 import { countDueKeys } from "#maceken/turn/sorted/code-tags.js";
-import { bill, type Edit, newHelper, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
+import { bill, type Edit, newHelper, sleepingFirms, upgraded } from "./firms.ts";
 import { shown } from "../../lib/kernel-on-files.ts";
 
 test("a key is decoded once and written once for its upgrade and three lists, and sleeps on", (t) => {
-  const { node, deploy, call } = sleepingFirms(t, { a: 60 }, oldDefaults);
+  const { node, deploy, call } = sleepingFirms(
+    t,
+    { a: 60 },
+    ["[codeOf(bill)]", "[bill.code]"],
+    ["order: codeOf(bill)", "order: bill.code"],
+  );
   deploy(...upgraded("this.code *= -1; this.rank *= -1;"));
   const { sleepers } = node.kernel.executor;
   const [loads, writes] = [t.mock.method(sleepers, "load"), t.mock.method(sleepers, "rewrite")];
@@ -126,12 +131,6 @@ test("a comparison is paced and visible, holds up nobody, keeps the cache, and e
   assert.deepEqual(call("first").rows, [100]);
   deploy(newHelper);
   assert.deepEqual(states(), ["complete", "complete", "complete"]);
-});
-
-test("a suspicion against `upgraded` closes a list only without the new defaults", (t) => {
-  const { deploy, states } = sleepingFirms(t, { a: 60 }, oldDefaults);
-  deploy(...upgraded("this.spare = 1;"));
-  assert.deepEqual(states(), ["rebuilt", "rebuilt", "compared"]);
 });
 
 test("under suspicion, a read may get an old row, but a turn that may write waits for its owner", (t) => {

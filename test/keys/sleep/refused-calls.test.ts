@@ -141,15 +141,13 @@ for (const [where, sleeps, count] of [
     assert.equal(shop.deploy(next), undefined);
   });
 
-  test(`a start may strand calls with earlier defaults, or if the app accepts it: ${where}`, () => {
-    for (const options of [`defaults: "0.8"`, `missingMethods: "dead-letters"`]) {
-      const { shop, paid } = shopOf(idsOf(count), sleeps, version({ options: `defaults: "0.8"` }));
-      assert.equal(shop.deploy(version({ body: awaitsRefund, options })), undefined);
-      shop.node.pass(5_000);
-      assert.equal(shop.deploy(repaired), undefined);
-      shop.node.pass(5_000);
-      assert.deepEqual(paid(), idsOf(count));
-    }
+  test(`a start may strand calls if the app accepts it: ${where}`, () => {
+    const { shop, paid } = shopOf(idsOf(count), sleeps);
+    assert.equal(shop.deploy(version({ body: awaitsRefund, options: `missingMethods: "dead-letters"` })), undefined);
+    shop.node.pass(5_000);
+    assert.equal(shop.deploy(repaired), undefined);
+    shop.node.pass(5_000);
+    assert.deepEqual(paid(), idsOf(count));
   });
 }
 

@@ -66,13 +66,3 @@ test("a merged match ranks by the best of its texts", () => {
     [1, 0],
   );
 });
-
-test("an older program keeps its sum, and is warned once if a dropped row differs", () => {
-  const shelf = new Shelf({}, "0.7");
-  const results = [5, 7, 9].map((second) => {
-    shelf.run(() => note(0).set([line("a", 5), line("b", second)]));
-    const sum = shelf.run(() => select(anyTag()).sum((row) => row));
-    return `${sum} ${shelf.notes.filter(({ message }) => /notes.byTag has dropped a row/.test(message)).length}`;
-  });
-  assert.deepEqual(results, ["5 0", "5 1", "5 1"]);
-});

@@ -53,7 +53,7 @@ test("a search finds the beginnings of words in any case, accent and script, and
 test("a text in ASCII has the same words as with a further separator beyond ASCII", () => {
   const ascii = String.fromCharCode(...new Array(128).keys());
   for (const text of [ascii, [...ascii].join("x"), "", " ", "A"])
-    for (const version of [1, 2] as const) assert.equal(foldedWords(text, version), foldedWords(`${text}…`, version));
+    assert.equal(foldedWords(text), foldedWords(`${text}…`));
 });
 
 test("a field `text` inside `row` is an ordinary field, and is not searched", () => {

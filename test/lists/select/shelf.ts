@@ -1,7 +1,6 @@
 /** An app whose notes return whatever rows a test gives them, and whose owner runs the test's functions as handlers. */
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Listed, type Messages, Service } from "#maceken/index.js";
-import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles, type KernelSetting, type RequestOptions } from "../../lib/kernel-on-files.ts";
 
 export type Entry = Listed<[string], number, any>;
@@ -45,13 +44,11 @@ export const { byTag } = Note.lists;
 export const note = (id: number) => direct(Note, "a", `${id}`);
 export const noteName = (id: number): string => nameOfPath(["owners", "a", "notes", `${id}`]);
 
-export function shelfApp(defaults: TestDefaults = newestDefaults) {
-  return app({ version: 1, defaults }).keyed("owners/:owner", Owner).keyed("owners/:owner/notes/:id", Note);
-}
+const shelfApp = app({ version: 1 }).keyed("owners/:owner", Owner).keyed("owners/:owner/notes/:id", Note);
 
 export class Shelf extends KernelOnFiles {
-  constructor(setting: KernelSetting = {}, defaults: TestDefaults = newestDefaults) {
-    super(shelfApp(defaults), { audit: "off", ...setting });
+  constructor(setting: KernelSetting = {}) {
+    super(shelfApp, { audit: "off", ...setting });
     this.run((owner) => {
       owner.kept = null;
     });

@@ -1,16 +1,14 @@
-/** Goal: from `defaults: "0.8"` on, a search finds what people type. Method: examples, and drawn texts for the caches. */
+/** Goal: a search finds what people type. Method: examples, and drawn texts for the caches. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { select } from "maceken";
-import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
 import { foldedWords } from "#maceken/service/words.js";
 import type { ScannedRow } from "#maceken/lists/scan/scanned-row.js";
 import { SearchTerm } from "#maceken/lists/scan/search-term.js";
 import { signatureOfWords } from "#maceken/lists/scan/word-signature.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
-import { byTag, Shelf, shelfApp } from "./shelf.ts";
+import { byTag, Shelf } from "./shelf.ts";
 
 const count = (shelf: Shelf, search: string): number => shelf.run(() => select(byTag("t"), { search }).count());
 
@@ -63,54 +61,28 @@ test("neither the fast path for ASCII nor a signature changes a result, and each
   const pieces = ["a", "aB", "0", "00", "1", "10", "'", "`", "-"];
   const draw = (max: number): string => Array.from({ length: random.below(max) }, () => random.from(pieces)).join("");
   const texts = Array.from({ length: 400 }, (_, at) => draw(at % 2 === 0 ? 6 : 30));
-  for (const version of [1, 2] as const) {
-    const all = texts.map((text) => foldedWords(text, version));
-    assert.deepEqual(
-      texts.map((text) => foldedWords(`${text}…`, version)),
-      all,
-    );
-    const terms = new Map(all.filter(Boolean).map((words) => [words, new SearchTerm(words, version)]));
-    for (const [words, own] of terms) {
-      const row = { encoded: ` ${words} `, wordsStart: 0 } as ScannedRow;
-      const signature = signatureOfWords(row.encoded, 0);
-      assert.ok(own.isIn(row, undefined), words);
-      for (const [typed, term] of terms)
-        assert.equal(term.isIn(row, signature), term.isIn(row, undefined), `${typed}: ${words}`);
-    }
+  const all = texts.map((text) => foldedWords(text));
+  assert.deepEqual(
+    texts.map((text) => foldedWords(`${text}…`)),
+    all,
+  );
+  const terms = new Map(all.filter(Boolean).map((words) => [words, new SearchTerm(words)]));
+  for (const [words, own] of terms) {
+    const row = { encoded: ` ${words} `, wordsStart: 0 } as ScannedRow;
+    const signature = signatureOfWords(row.encoded, 0);
+    assert.ok(own.isIn(row, undefined), words);
+    for (const [typed, term] of terms)
+      assert.equal(term.isIn(row, signature), term.isIn(row, undefined), `${typed}: ${words}`);
   }
 });
 
 test("whole words rank above beginnings, however long their text is", () => {
   const texts = ["INV-40 Acme", "INV-41 Acme", `INV-4 Acme ${"paid late ".repeat(20)}`].map((text) => ({ text }));
-  for (const [defaults, first] of [
-    ["0.7", 0],
-    [newestDefaults, 2],
-  ] as const) {
-    const shelf = new Shelf({}, defaults).fill(texts);
-    for (const filter of [{ search: "inv-4" }, { search: "ac inv-4" }, { search: "inv-4 none", anyTerm: true }])
-      assert.deepEqual(
-        shelf.run(() => select(byTag("t"), filter).best(1)),
-        [first],
-        filter.search,
-      );
-  }
-});
-
-test("another setting folds the stored words again, even outside of the sample, and rebuilds no other list", (t) => {
-  const { full } = sampleSizes;
-  Object.assign(sampleSizes, { full: 2 });
-  t.after(() => Object.assign(sampleSizes, { full }));
-  for (const others of [{ text: "plain" }, {}]) {
-    const shelf = new Shelf({}, "0.7");
-    shelf.fill(Array.from({ length: 9 }, (_, id) => (id === 7 ? { text: "O'Brien" } : { ...others, group: ["u"] })));
-    for (const defaults of [newestDefaults, "0.7", newestDefaults] as const) {
-      shelf.restart(shelfApp(defaults));
-      shelf.pass(1_000);
-      assert.deepEqual([count(shelf, "brien"), count(shelf, "obrien")], [1, Number(defaults === newestDefaults)]);
-    }
-    assert.equal(
-      shelf.notes.some(({ message }) => message.includes("is rebuilt")),
-      "text" in others,
+  const shelf = new Shelf().fill(texts);
+  for (const filter of [{ search: "inv-4" }, { search: "ac inv-4" }, { search: "inv-4 none", anyTerm: true }])
+    assert.deepEqual(
+      shelf.run(() => select(byTag("t"), filter).best(1)),
+      [2],
+      filter.search,
     );
-  }
 });

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transformSync } from "esbuild";
 import { nameOfPart } from "#maceken/base/part.js";
-import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelWorld } from "../../lib/kernel-world/world.ts";
 import { programExports, programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, shown } from "../../lib/kernel-on-files.ts";
@@ -38,8 +37,8 @@ const newOrder: Edit = ["order.slot", "-order.slot"];
 const newHelper: Edit = ["=> day;", "=> day + 1;"];
 const noSleep: Edit = ["await this.turn.sleep(1e9);", ""];
 const unique: Edit = [", {})", ", { unique: true })"];
-const olderSetting: Edit = [`"${newestDefaults}"`, '"0.6"'];
-const undivided: Edit = ["defaults:", "parts: false, defaults:"];
+const option = (text: string): Edit => ["app({", `app({ ${text},`];
+const undivided = option("parts: false");
 
 function appWith(edits: readonly Edit[], changed?: (code: string) => string): any {
   return programVersion(edited(base, edits), changed);
@@ -90,7 +89,7 @@ const renamedField = [
 const cases: [title: string, edits: readonly Edit[], outdated: string, rows: string][] = [
   ["a renamed variable", [renamedVariable], "nothing", "n1,n2"],
   ["a resumed call", [noSleep, resume], "nothing", "resumed,n2"],
-  ["a parked call", [noSleep, ["defaults:", "missingMethods: 'dead-letters', defaults:"]], "nothing", "lost,n2"],
+  ["a parked call", [noSleep, option("missingMethods: 'dead-letters'")], "nothing", "lost,n2"],
   ["a renamed field", [...renamedField, member("static renamedFields = { slot: 'place' };")], "nothing", "n1,n2"],
   ["a replaced field", renamedField, "order", "n1,n2"],
   ["an unrelated upgrade", upgraded("this.cents *= 100"), "nothing", "n1,n2"],
@@ -108,12 +107,6 @@ const cases: [title: string, edits: readonly Edit[], outdated: string, rows: str
   ],
   ["an upgrade of the row", upgraded("this.name += from"), "row", "n11,n21"],
   ["an upgrade that ends a key", upgraded("if (this.slot === 2) this.turn.end()"), "nothing", "n1"],
-  [
-    'an upgrade that ends a key before "0.7"',
-    [olderSetting, ...upgraded("if (this.slot === 2) this.turn.end()")],
-    "group",
-    "n1",
-  ],
   ["a new row, and an upgrade of the order", [newRow, ...upgraded("this.slot *= -1")], "order", "n2!,n1!"],
   ["a new row and helper", [newRow, newHelper], "group", ""],
   ["a new helper, and an unrelated upgrade", [newHelper, ...upgraded("this.cents++")], "group", ""],
@@ -202,17 +195,13 @@ test("a change that `upgraded` makes through an alias is found in an awake key o
 test("the rows of sleepers are not trusted if `upgraded` changes an object that a list reads through another field", () => {
   const cart = "class Cart { constructor(order) { this.owner = order; } add() { this.owner.name = 1; } }";
   const sharing = [
-    ["names = []; same = this.names;", "order.names.length", "this.same.push(1)", "row", "1,1"],
-    ["#all = [{ n: 0 }]; one = this.#all[0];", "Object.values(order.one)", "this.#all[0].n++", "row", "1,1"],
-    ["cart = new Cart(this);", "order.name", "this.cart.add()", "group", "1,1"],
-    ["names = []; other = [];", "order.names.length", "this.other.push(1)", "nothing", "0,0"],
+    ["names = []; same = this.names;", "order.names.length", "this.same.push(1)", "1,1"],
+    ["#all = [{ n: 0 }]; one = this.#all[0];", "Object.values(order.one)", "this.#all[0].n++", "1,1"],
+    ["cart = new Cart(this);", "order.name", "this.cart.add()", "1,1"],
+    ["names = []; other = [];", "order.names.length", "this.other.push(1)", "0,0"],
   ] as const;
-  for (const [fields, row, hook, outdated, rows] of sharing) {
+  for (const [fields, row, hook, rows] of sharing) {
     const edits: Edit[] = [member(fields), ["order.name", row], ["class Order", `${cart} class Order`]];
-    const older = new Shop(true, appWith([...edits, olderSetting]));
-    assert.equal(older.deploy([...edits, olderSetting, ...upgraded(hook)]), outdated, hook);
-    assert.equal(older.rows, rows);
-
     const shop = new Shop(true, appWith(edits));
     assert.equal(shop.deploy([...edits, ...upgraded(hook)]), "nothing", hook);
     assert.equal(shop.kernel.state.lists!.get("orders.byDay")!.comparison?.awaitsSample, true, hook);
@@ -253,18 +242,13 @@ test("a function from another module has a stamp", () => {
 
 test("a minified function is recognised, also without a stored stamp and under other names", () => {
   const withOtherLetters = (code: string): string => minified(`${unstamped(code)}; exports.x = "${"qz".repeat(999)}"`);
-  for (const [setting, expected] of [
-    [[olderSetting], undefined],
-    [[], '{"searchVersion":2}'],
-  ] as const) {
-    const shop = new Shop(true, appWith(setting, withOtherLetters));
-    const { source, stamp } = shop.kernel.state.lists!.get("orders.byDay")!;
-    assert.equal(stamp, expected);
-    assert.equal(shop.deploy(setting, minified), "nothing");
-    assert.notEqual(shop.kernel.state.lists!.get("orders.byDay")!.source, source);
-    assert.equal(shop.deploy(setting), "nothing");
-    assert.equal(shop.deploy([...setting, renamedVariable], minified), "nothing");
-  }
+  const shop = new Shop(true, appWith([], withOtherLetters));
+  const { source, stamp } = shop.kernel.state.lists!.get("orders.byDay")!;
+  assert.equal(stamp, '{"searchVersion":2}');
+  assert.equal(shop.deploy([], minified), "nothing");
+  assert.notEqual(shop.kernel.state.lists!.get("orders.byDay")!.source, source);
+  assert.equal(shop.deploy([]), "nothing");
+  assert.equal(shop.deploy([renamedVariable], minified), "nothing");
 });
 
 test("the search for former names changes nothing that the author has written", () => {

@@ -1,5 +1,4 @@
 /** A drawn history of deployments that edit lists, their helpers and `upgraded`, with writes, reads and kills during each pass. */
-import { type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { shorter } from "../shrink.ts";
 
@@ -42,7 +41,6 @@ export type Event =
 
 export interface Program {
   readonly seed: number;
-  readonly defaults?: TestDefaults;
   readonly staleReads: boolean;
   readonly parts: number;
   readonly keys: number;
@@ -98,8 +96,7 @@ export function drawProgram(seed: number): Program {
     history.push({ op: "deploy", edit: edit() }, ...Array.from({ length: random.below(8) }, meanwhile));
     if (random.chance(50)) history.push({ op: "audit" });
   }
-  const defaults = random.from(weightedDefaults);
-  return { seed, defaults, parts, keys, batchSize: random.from([2, 3, 7]), history, staleReads: random.chance(40) };
+  return { seed, parts, keys, batchSize: random.from([2, 3, 7]), history, staleReads: random.chance(40) };
 }
 
 export function* simplerPrograms(program: Program): Iterable<Program> {

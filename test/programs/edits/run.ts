@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from "node:util";
 import { nameOfPart, partOf } from "#maceken/base/part.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
-import { hasDefaults } from "../../lib/defaults.ts";
 import { limitBatches } from "../../lib/batch-size.ts";
 import { PlainSortedFiles } from "../../lib/kernel-world/plain-sorted-files.ts";
 import type { SimulatedNode } from "../../lib/kernel-world/simulated-node.ts";
@@ -169,7 +168,7 @@ class Run {
   #deploy(edit: Edit): void {
     if ((edit.helper ?? edit.constant ?? edit.method ?? edit.data) !== undefined)
       this.#mayBeStale.add("read").add("decide");
-    if (edit.step !== undefined && hasDefaults(this.#program.defaults, "0.7")) this.#mayBeStale.add("read");
+    if (edit.step !== undefined) this.#mayBeStale.add("read");
     for (const part of this.#parts) this.#world.crash(part, "all");
     this.#model.deploy(edit);
     const app = this.#loadApp();

@@ -13,7 +13,7 @@ const codeOfSteps: Record<Step["does"], string> = {
   ends: "if (this.id % 5 === 4) this.turn.erase()",
 };
 
-export function sourceOf(edition: Edition, { defaults, staleReads }: Program): Modules {
+export function sourceOf(edition: Edition, { staleReads }: Program): Modules {
   const { helper, constant, method, data, row, order, group, steps } = edition;
   const upgraded = steps.map(
     ({ does, every }, at) =>
@@ -82,7 +82,7 @@ export function sourceOf(edition: Edition, { defaults, staleReads }: Program): M
         ids() { return idsOf(Item.lists.all); }
         read() { return rowsOf(Item.lists.all); }
       }
-      exports.default = app({ version: ${steps.length + 1}, defaults: ${JSON.stringify(defaults)} })
+      exports.default = app({ version: ${steps.length + 1} })
         .keyed("owners/:owner", Owner).keyed("owners/:owner/items/:id", Item).service("desk", () => new Desk());`,
   };
 }

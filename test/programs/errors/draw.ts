@@ -1,5 +1,4 @@
 /** Draws a program from a seed. Programs are small, because a fault needs a few features that meet, and not many. */
-import { weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { appNames, joins } from "./program.ts";
 import type {
@@ -66,9 +65,7 @@ class Drawer {
 
   team(holdPercent: number): Team {
     const random = this.#random;
-    const defaults = random.from(weightedDefaults);
     return {
-      ...(defaults !== undefined && { defaults }),
       ...(random.chance(holdPercent) && { holds: true }),
       ...(random.chance(30) && { sleep: random.from(["idle", "often"] as const) }),
     };

@@ -17,8 +17,7 @@ export interface Ending {
   readonly passage: Passage;
 }
 
-/** `isNewest`: the app has `defaults` from 0.9 on. */
-export function endingsOf(record: Record, run: Run, isNewest: boolean): Ending[] {
+export function endingsOf(record: Record, run: Run): Ending[] {
   const { entries, rolledBack, view, turn } = run;
   if (!entries.some(({ what }) => what === "failed")) return [];
   const thrown = [...entries, ...rolledBack].filter(({ what }) => what === "threw");
@@ -41,12 +40,12 @@ export function endingsOf(record: Record, run: Run, isNewest: boolean): Ending[]
     const isThrownHere = thrown.some((entry) => entry.id === error.tag);
     const hasWaited = record.hasWaitedBefore(id, turn);
     const hasLost = (waiters.length > 0 || isStored) && isFinal;
-    // These cases are in guide/await.md, "Errors that nobody wants", and in guide/older-programs.md.
-    const isLetGo = hasLost && (isNewest ? isRejection(error) && !hasWaited : isRejection(error) || !hasWaited);
+    // This case is in guide/await.md, "Errors that nobody wants".
+    const isLetGo = hasLost && isRejection(error) && !hasWaited;
     const isUncaught = isFinal && isThrownHere && !isLetGo;
     return [{ failure, error, hasLost, isThrownHere, hasWaited, isUncaught, passage }];
   });
 }
 
-/** Whether the error undoes nothing from `defaults` 0.9 on, unless its call is held. */
+/** Whether the error undoes nothing, unless its call is held. */
 export const isProtected = ({ hasWaited, passage }: Ending): boolean => hasWaited && isCertain(passage);

@@ -1,8 +1,7 @@
 /** Short programs that have shown faults, by what must hold for them. */
-import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import type { Event, Helper, Message, Program, Script, Step, Team, Wait } from "./program.ts";
 
-export const answering: Team = { defaults: newestDefaults };
+export const answering: Team = {};
 export const holding: Team = { holds: true };
 
 export const waitFor = (of: Wait): Step => ({ op: "await", of });
@@ -184,8 +183,8 @@ export const found: Readonly<Record<string, Program>> = {
     }),
     { op: "cancel", which: 0 },
   ),
-  "with the oldest defaults, `allSettled` takes a bug although the join around it is cancelled": programOf(
-    { defaults: noDefaults },
+  "`allSettled` takes a bug although the join around it is cancelled": programOf(
+    answering,
     job(
       waitFor({
         op: "all",
@@ -202,7 +201,7 @@ export const found: Readonly<Record<string, Program>> = {
     job({ op: "using", body: [{ op: "try", body: [sleep(100), bug], catch: [refund, rethrow] }], finally: [] }),
   ),
   "a bug that `allSettled` has taken needs no letter if another bug undoes that turn": programOf(
-    { defaults: "0.7" },
+    answering,
     job({
       op: "keep",
       of: helper(

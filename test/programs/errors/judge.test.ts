@@ -142,9 +142,3 @@ for (const [rule, text] of Object.entries(planted))
     assert.deepEqual(broken(false), []);
     assert.ok(broken(true).includes(rule), `it has found only: ${broken(true)}`);
   });
-
-test("before the newest defaults, a block that sends prevents no undo", () => {
-  const entries = ledgerOf(`${waiting} ${compensated("Rejection#3")} committed; performed 5 a`, false);
-  const broken = judge(entries, programOf({ defaults: "0.8" })).map(({ rule }) => rule);
-  assert.deepEqual(broken, ["an uncaught error undoes its turn"]);
-});

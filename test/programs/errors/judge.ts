@@ -2,7 +2,6 @@
  * Checks that no error and no compensation vanishes. The rules come from the manual: guarantees 1, 8 and 16, "Errors" in
  * guide/await.md, guide/failures.md and recipes/cancel.md. The judge reads only the ledger, and imports nothing of MaceKen.
  */
-import { hasDefaults } from "../../lib/defaults.ts";
 import type { Violation } from "../judge.ts";
 import { BlockWalk } from "./blocks.ts";
 import { type Ending, endingsOf, isProtected } from "./endings.ts";
@@ -20,21 +19,12 @@ class Case extends Record {
   constructor(entries: readonly Entry[], program: Program) {
     super(entries);
     this.#program = program;
-    this.endings = new Map(this.runs.map((run) => [run, endingsOf(this, run, this.isNewest(run.entries[0]!))]));
+    this.endings = new Map(this.runs.map((run) => [run, endingsOf(this, run)]));
     this.losses = lossesOf(this, failuresOf(this, this.endings));
   }
 
   teamOf({ app }: Entry): Team {
     return this.#program[app!];
-  }
-
-  /** Whether the entry's app has `defaults` from 0.9 on. */
-  isNewest(entry: Entry): boolean {
-    return hasDefaults(this.teamOf(entry).defaults, "0.9");
-  }
-
-  cancelsJoins(entry: Entry): boolean {
-    return hasDefaults(this.teamOf(entry).defaults, "0.8");
   }
 
   /** The runs in which all code runs, and not only blocks. When a held call is dropped, the undone run lies far back. */
@@ -54,7 +44,7 @@ class Case extends Record {
 
   /** The undone runs whose errors have all left blocks that have sent or waited. */
   get protectedRuns(): Run[] {
-    return this.undoneRuns.filter((run) => this.isNewest(run.entries[0]!) && this.culpritsOf(run).every(isProtected));
+    return this.undoneRuns.filter((run) => this.culpritsOf(run).every(isProtected));
   }
 
   hasCommitted({ what, id, call }: Entry): boolean {
@@ -83,21 +73,17 @@ class Case extends Record {
     return this.losses.filter(matches).map(({ entry }) => entry);
   }
 
-  /** If the outcome was on its way to a caller that had stopped waiting for it, returns an entry of that caller. */
-  formerCallerOf({ entry, owners }: Loss): Entry | undefined {
-    if (!["message", "effect"].includes(this.kindOf(entry.id))) return undefined;
+  /** Whether the outcome was on its way to a caller that had stopped waiting for it. */
+  isLate({ entry, owners }: Loss): boolean {
+    if (!["message", "effect"].includes(this.kindOf(entry.id))) return false;
     // An async method waits for the reply that it has returned, so an operator can cancel it. None of its code runs then.
     const cancellations = this.every("committed").filter(({ command }) => command === "cancel");
     const returners = owners.slice(1).flatMap((id) => this.committed("began", id));
-    const cancelled = returners.find(
+    const isCancelled = returners.some(
       ({ kind, app, at }) => kind === "async" && cancellations.some((turn) => turn.app === app && turn.at > at),
     );
     const last = owners.at(-1)!;
-    return cancelled ?? (this.isAwaited(last) ? this.every("started", last)[0] : undefined);
-  }
-
-  isLate(loss: Loss): boolean {
-    return this.formerCallerOf(loss) !== undefined;
+    return isCancelled || (this.isAwaited(last) && this.every("started", last).length > 0);
   }
 }
 
@@ -142,9 +128,8 @@ export const rules = {
   // A refused message has done nothing, and MK_PARKED tells of a letter that an operator has already.
   "a failure whose answer comes too late reaches somebody": (run) =>
     run.lossesWhere((loss) => {
-      const caller = run.formerCallerOf(loss);
       const isHarmless = loss.entry.what === "refused" || loss.errors[0]!.code === "MK_PARKED";
-      return caller !== undefined && run.isNewest(caller) && !isHarmless;
+      return run.isLate(loss) && !isHarmless;
     }),
 
   "an error that undoes a turn reaches somebody": (run) =>
@@ -188,7 +173,7 @@ export const rules = {
         if (!hasWaited) return false;
         // If the call has run nothing but its blocks, a second run would commit the same.
         const own = entries.filter(({ call }) => run.isBelow(call!, failure.id) && run.hasWaitedBefore(call!, turn));
-        return !own.some(isOutsideOfBlocks) || (run.isNewest(failure) && passage.isPossible);
+        return !own.some(isOutsideOfBlocks) || passage.isPossible;
       };
       return uncaught.filter((ending) => !mayStay(ending)).map(({ failure }) => failure);
     }),
@@ -279,24 +264,21 @@ export const rules = {
   "a mismatch only delays a compensation": (run) =>
     run.committed("failed").filter((failure) => {
       const { error, id, at, turn } = failure;
-      const { holds, defaults } = run.teamOf(failure);
-      if (error!.code !== "MK_ARGUMENTS_INVALID" || !holds || !hasDefaults(defaults, "0.8")) return false;
+      if (error!.code !== "MK_ARGUMENTS_INVALID" || !run.teamOf(failure).holds) return false;
       const [waiter] = waitersOf(error!.tag!, run.kept);
       if (waiter?.start.call !== id || waiter.joins.length > 0 || waiter.end!.turn !== turn) return false;
       if (waiter.start.depth === 0 && run.kindOf(id) === "helper" && run.isAwaited(id)) return false;
       const isAbove = ({ call }: Entry) => run.ancestorsOf(id).includes(call!);
       const isPassedOn = run.committed("awaited").some((entry) => entry.at > at && isAbove(entry));
       const isDropped = run.every("ordered").some((entry) => entry.at < at);
-      const letter = run.every("lettered").find((each) => !each.isHeld && isSame(error!, each.error));
-      // With "0.8", a cancelled join keeps its first error for a catch block above it, and each generated method has one.
-      const wasKept = !run.isNewest(failure) && letter?.turn !== turn;
-      return letter !== undefined && !wasKept && !isPassedOn && !isDropped;
+      const hasLetter = run.every("lettered").some((each) => !each.isHeld && isSame(error!, each.error));
+      return hasLetter && !isPassedOn && !isDropped;
     }),
 
   "a second cancellation by the program spares a clean-up": (run) =>
     run.committed("entered").flatMap((block) => {
       const { error, call, at, depth } = block;
-      if (!isCancellation(error) || error!.tag === undefined || error!.isFromCallee || !run.isNewest(block)) return [];
+      if (!isCancellation(error) || error!.tag === undefined || error!.isFromCallee) return [];
       const [target] = error!.tag.split("!");
       const later = run.kept.filter((entry) => entry.call === call && entry.at > at);
       const end = later.find(

@@ -11,9 +11,6 @@ export interface Failure {
   readonly errors: readonly ErrorFacts[];
 }
 
-/** A record that knows whether the joins of an entry's app throw a cancellation, as they do from `defaults` 0.8 on. */
-type RecordOfApps = Record & { cancelsJoins(entry: Entry): boolean };
-
 export interface Loss extends Failure {
   /** The task, the call that has returned its reply, and so on. */
   readonly owners: readonly string[];
@@ -44,7 +41,7 @@ export function failuresOf(record: Record, endings: ReadonlyMap<Run, readonly En
   return [...failures.values()];
 }
 
-export function lossesOf(record: RecordOfApps, failures: readonly Failure[]): Loss[] {
+export function lossesOf(record: Record, failures: readonly Failure[]): Loss[] {
   return failures.flatMap((failure) => {
     const owners = ownersOf(record, failure.entry.id);
     const isKnown = (error: ErrorFacts) => owners.some((id) => isAccountedFor(record, id, error, failure.entry));
@@ -57,7 +54,7 @@ function ownersOf(record: Record, id: string): string[] {
   return returner === undefined ? [id] : [id, ...ownersOf(record, returner.id)];
 }
 
-function isAccountedFor(record: RecordOfApps, id: string, error: ErrorFacts, failure: Entry): boolean {
+function isAccountedFor(record: Record, id: string, error: ErrorFacts, failure: Entry): boolean {
   // In a second run, the callers get the error of the first, and may have it before this call has failed again.
   const first = record.all.find(
     ({ what, id, turn }) => what === "failed" && id === failure.id && turn === failure.turn,
@@ -143,17 +140,12 @@ function wasTakenBeforeUndo(record: Record, id: string, failure: Entry): boolean
 }
 
 /** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier. */
-function isTakenByJoin(
-  record: RecordOfApps,
-  { start, end, joins }: Waiter,
-  error: ErrorFacts,
-  failure: Entry,
-): boolean {
+function isTakenByJoin(record: Record, { start, end, joins }: Waiter, error: ErrorFacts, failure: Entry): boolean {
   if (!joins.some(takesErrors)) return false;
   if (end?.taken !== undefined && !joins.slice(1).some(takesErrors))
     return end.taken.some((each) => isSame(error, each));
   const thrown = record.kept.find(({ call, at, error }) => call === start.call && at > start.at && error !== undefined);
-  if (end?.what === "resumed" || !isCancellation(thrown?.error) || !record.cancelsJoins(start)) return true;
+  if (end?.what === "resumed" || !isCancellation(thrown?.error)) return true;
   const during = cancellationsOf(record, start.key).filter(({ at }) => at > start.at && at <= end!.at);
   return during.length === 0 || during.some(({ at }) => at > failure.at);
 }

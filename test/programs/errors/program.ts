@@ -1,5 +1,4 @@
 /** A program that throws errors and compensates for them, as plain data: two apps, the methods of their jobs, and a history. */
-import type { TestDefaults } from "../../lib/defaults.ts";
 
 export const appNames = ["shop", "billing"] as const;
 export type AppName = (typeof appNames)[number];
@@ -83,7 +82,6 @@ export type Action =
 export type Event = Action & { readonly gap?: number };
 
 export interface Team {
-  readonly defaults?: TestDefaults;
   /** The app says `failure: "hold"`. */
   readonly holds?: true;
   readonly sleep?: "idle" | "often";

@@ -119,8 +119,8 @@ export function perform(id: string, { fault, ms }: Effect): void {
   if (fault === "fails" && !running.isRepaired) throw new Error(`#${id}#`);
 }
 
-export function appOf({ defaults, holds, sleep }: Team, Generated: typeof Flow): any {
-  const built: any = app({ version: 1, defaults, parts: false, failure: holds ? "hold" : "answer" });
+export function appOf({ holds, sleep }: Team, Generated: typeof Flow): any {
+  const built: any = app({ version: 1, parts: false, failure: holds ? "hold" : "answer" });
   const act = effect(async () => {}, { tries: 2 });
   return built.keyed("flows/:level", Generated, { sleep: sleep !== undefined }).outside({ act });
 }

@@ -1,5 +1,4 @@
 /** The programs that shrinking (../shrink.ts) tries in place of a program with errors. */
-import { newestDefaults } from "../../lib/defaults.ts";
 import { shorter, without } from "../shrink.ts";
 import { appNames, type Program, type Script, type Step, type Wait } from "./program.ts";
 
@@ -7,10 +6,7 @@ const optionalFields = ["gap", "isUnkeyed", "returns", "isLocal", "isRefused", "
 
 export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const history of simplerLists(program.history)) yield { ...program, history };
-  for (const app of appNames) {
-    for (const team of simplerParts(program[app])) yield { ...program, [app]: team };
-    if (program[app].defaults !== newestDefaults) yield { ...program, [app]: { ...program[app] } };
-  }
+  for (const app of appNames) for (const team of simplerParts(program[app])) yield { ...program, [app]: team };
 }
 
 function* simplerLists<T extends object>(items: readonly T[]): Iterable<readonly T[]> {

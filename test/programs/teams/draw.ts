@@ -1,5 +1,4 @@
 /** Draws a program of two teams from a seed. */
-import { hasDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import type { Action, AppName, Event, Message, Program, Release, Script, Step, Team, Via, Wait } from "./program.ts";
 import { passedOn, refusable } from "./program.ts";
@@ -52,10 +51,8 @@ class Drawing {
 
   #team(app: AppName, holds: Team["holds"]): Team {
     const random = this.#random;
-    const settings = weightedDefaults.filter((each) => holds === "nowhere" || hasDefaults(each, "0.8"));
     return {
       holds,
-      defaults: random.from(settings),
       first: this.#releases[app][0]!,
       ...(random.chance(35) && { parts: 2 }),
       ...(random.chance(60) && { sleep: random.from(["idle", "often"] as const) }),

@@ -1,5 +1,4 @@
 /** A program of two teams as plain data: the releases of their apps, the scripts of their jobs, and a history. */
-import type { TestDefaults } from "../../lib/defaults.ts";
 
 export const appNames = ["shop", "billing"] as const;
 export type AppName = (typeof appNames)[number];
@@ -68,8 +67,6 @@ export type Event = Action & { readonly app: AppName; readonly gap?: number };
 export interface Team {
   /** Where the app says `failure: "hold"`. An app that says it nowhere runs no jobs. */
   readonly holds: "app" | "message" | "nowhere";
-  /** An app that holds has a setting that holds mismatches too. */
-  readonly defaults?: TestDefaults;
   readonly first: Release;
   readonly parts?: number;
   readonly sleep?: "idle" | "often";

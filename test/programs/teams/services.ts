@@ -237,12 +237,11 @@ function answersIn(result: unknown): string[] {
   return result === undefined ? [] : answersIn((result as { value?: unknown }).value);
 }
 
-export function appOf({ holds, defaults, sleep }: Team, release: Release, version: number): any {
+export function appOf({ holds, sleep }: Team, release: Release, version: number): any {
   const hasDesk = !release.refuses.includes("service");
   const options = { sleep: sleep !== undefined };
   let built: any = app({
     version,
-    defaults,
     failure: holds === "app" ? "hold" : "answer",
     removed: hasDesk ? [] : ["desk"],
   });

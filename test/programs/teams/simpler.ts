@@ -1,5 +1,4 @@
 /** The programs that shrinking (../shrink.ts) tries in place of a program of two teams. */
-import { newestDefaults } from "../../lib/defaults.ts";
 import { shorter, without } from "../shrink.ts";
 import { appNames, type Event, type Program, type Release, type Script, type Team, type Wait } from "./program.ts";
 
@@ -19,8 +18,7 @@ function withoutEach<T extends object>(object: T, ...names: string[]): T[] {
 
 function* simplerTeams(team: Team): Iterable<Team> {
   yield* withoutEach(team, "parts", "sleep", "maxDeadLetters");
-  if (team.defaults !== newestDefaults) yield { ...team };
-  else if (team.holds !== "app") yield { ...team, holds: "app" };
+  if (team.holds !== "app") yield { ...team, holds: "app" };
   for (const first of simplerReleases(team.first)) yield { ...team, first };
 }
 

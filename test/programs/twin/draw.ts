@@ -2,7 +2,6 @@
  * Draws a program for the twins from a seed. As in ../draw.ts, each program has only a few themes and keys, so that they meet often.
  * Loops are not nested, and those over many keys call no further ones, so no turn comes near a limit of `direct`.
  */
-import { weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { members, moments, owners, paths } from "./program.ts";
 import type { Event, Kill, Message, Program, Query, Script, Selection, Step } from "./program.ts";
@@ -103,7 +102,6 @@ class Drawing {
         ...births,
         ...this.#some(6, 18, () => ({ ...this.#event(), ...(random.chance(20) && { kill: this.#kill() }) })),
       ],
-      defaults: random.from(weightedDefaults),
     };
   }
 

@@ -37,7 +37,7 @@ test("the model and the judge import nothing of MaceKen", () => {
   const files = new Set(["./model.ts", "./judge.ts"]);
   for (const file of files)
     for (const [, imported] of read(file).matchAll(/^import (?!type )[^;]*"(.+)";/gm)) {
-      assert.match(imported!, /^(?:\.\/[\w-]+|\.\.\/\.\.\/lib\/defaults)\.ts$/, file);
+      assert.match(imported!, /^\.\/[\w-]+\.ts$/, file);
       files.add(imported!);
     }
   assert.ok(files.has("./interpreter.ts"));

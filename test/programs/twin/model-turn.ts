@@ -2,7 +2,6 @@
  * One turn of the reference model: `direct` and lists as the manual describes them, on plain objects. It imports nothing of MaceKen, and
  * has no savepoints or indexes. A failed call leaves no trace because the turn begins again on fresh copies, and omits that call.
  */
-import { hasDefaults } from "../../lib/defaults.ts";
 import { clone, Data, groupOf, orderOf } from "./data.ts";
 import { type Call, type DirectMethod, type Host, interpret, type Result, type Row } from "./interpreter.ts";
 import { alarmTickAfter, kindOf, ownerOf, paths, type Program, type Query, type Script, type Work } from "./program.ts";
@@ -191,7 +190,7 @@ export class ModelTurn {
       page: (query) => this.#page(path, query),
       select: (selection) => {
         const keys = this.#listed(selection.kind, ownerOf(path)).map((each) => ({ path: each.path, ...each.listed! }));
-        return judgeSelection(keys, selection, hasDefaults(this.#world.program.defaults, "0.8"));
+        return judgeSelection(keys, selection);
       },
       count: (kind, group) => this.#page(path, { kind, groups: [group], limit: Infinity }).length,
       holders: (kind, label) => this.#holders(path, kind, label),

@@ -2,7 +2,6 @@
  * A program for the twins, as plain data. Unlike those of ../program.ts, it has only one right outcome: each event of its history has a
  * *tick* of time to itself, and each script runs at its own moment of a tick. Turns whose order is open only leave marks, which commute.
  */
-import type { TestDefaults } from "../../lib/defaults.ts";
 
 export const tickMs = 1_000;
 /** The moments of a tick at which an async handler continues, the first key's timer fires, and timers with names fire. */
@@ -150,7 +149,6 @@ export interface Program {
   /** The app has `parts: false`: keys call the keys of other owners and read global lists, and the items' unique list is global. */
   readonly isUndivided?: true;
   readonly fair?: true;
-  readonly defaults?: TestDefaults;
   /** The unique value that `born()` gives each task. */
   readonly bornLabel?: string;
   /** The live queries. */

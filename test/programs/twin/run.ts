@@ -2,7 +2,6 @@
 import { closeTurn } from "#maceken/heap/changes/barrier.js";
 import type { Outcome } from "#maceken/index.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
-import { hasDefaults } from "../../lib/defaults.ts";
 import type { Violation } from "../judge.ts";
 import type { Observation } from "./differences.ts";
 import { findDifference } from "./judge.ts";
@@ -68,7 +67,7 @@ class Run {
   constructor(program: Program, twin: Twin, logs: boolean) {
     this.#program = program;
     this.#model = new Model(program);
-    this.#referee = new Referee(this.#model, hasDefaults(program.defaults, "0.7") && twin.sleeps !== undefined);
+    this.#referee = new Referee(this.#model, twin.sleeps !== undefined);
     this.#node = new TwinNode(program, twin, this.#referee, logs);
     this.#globalRows = new LiveQuery(this.#node, "hub", "rows", []);
     this.#watched = program.watched.map(

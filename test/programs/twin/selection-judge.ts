@@ -31,15 +31,12 @@ export const searches: Readonly<Record<string, readonly string[] | null>> = {
   'ZÜR "straße': ["zur*", "strasse*"],
   "inv-2024-1": ["inv 2024 1*"],
   "17 in": ["17*", "in*"],
-  "INV2024-017 pr\u02bcint": ["inv2024 017*", "pr\u02bcint*"],
-  "۲۰۲۴": ["۲۰۲۴*"],
+  "INV2024-017 pr\u02bcint": ["inv 2024 17", "print*"],
+  "۲۰۲۴": ["2024*"],
   "印刷 rint": ["印 刷*", "rint*"],
 };
 
-/** What some of them mean for these topics from `defaults: "0.8"` on. */
-const respelled: typeof searches = { "INV2024-017 pr\u02bcint": ["inv 2024 17", "print*"], "۲۰۲۴": ["2024*"] };
-
-/** From "0.8" on, some keys have different rows in their two groups. */
+/** Some keys have different rows in their two groups. */
 export const valueIn = (group: number, { value, topic }: Omit<Searchable, "path">): number =>
   topic % 4 === 1 ? value + group : value;
 /** A key with an odd topic is in both groups. */
@@ -49,15 +46,15 @@ export const groupsOf = ({ value, topic }: Omit<Searchable, "path">): number[] =
 export const summandOf = (value: number): number => [value / 10, 2 ** 60, -(2 ** 60)][value % 3]!;
 
 /** `keys` must be in the order of their paths. The result has the form of that in services.ts. */
-export function judgeSelection(keys: readonly Searchable[], selection: Selection, hasDefaults08: boolean): unknown {
+export function judgeSelection(keys: readonly Searchable[], selection: Selection): unknown {
   const { groups, from = -Infinity, below = Infinity, hidden, search = " ", anyTerm, limit, offset = 0 } = selection;
-  const terms = (hasDefaults08 ? respelled[search] : undefined) ?? searches[search] ?? null;
+  const terms = searches[search] ?? null;
   const inRange = keys
     .filter(({ value }) => from <= value % 5 && value % 5 < below)
     .sort((a, b) => (a.value % 5) - (b.value % 5))
     .flatMap((key) => {
       const selected = groupsOf(key).filter((group) => groups.includes(group));
-      const values = new Set(selected.map((group) => (hasDefaults08 ? valueIn(group, key) : key.value)));
+      const values = new Set(selected.map((group) => valueIn(group, key)));
       return Array.from(values, (value) => ({ ...key, value }));
     });
   const matches = inRange.filter((key) => {
@@ -77,10 +74,10 @@ export function judgeSelection(keys: readonly Searchable[], selection: Selection
         return rows.length === 0 ? [] : { by, count: rows.length, sum: exactSum(rows) };
       });
     case "best": {
-      const scores = new Map(matches.map((key) => [key, scoreOf(key, terms ?? [], inRange, hasDefaults08 ? 3 : 2)]));
+      const scores = new Map(matches.map((key) => [key, scoreOf(key, terms ?? [], inRange)]));
       // A search has at most two terms, so `anyTerm` makes no difference here.
       const wholeTerms = (key: Searchable): number =>
-        hasDefaults08 ? (terms ?? []).filter((term) => frequencyOf(term.replace("*", ""), key) > 0).length : 0;
+        (terms ?? []).filter((term) => frequencyOf(term.replace("*", ""), key) > 0).length;
       return pathsOf(matches.sort((a, b) => wholeTerms(b) - wholeTerms(a) || scores.get(b)! - scores.get(a)!));
     }
     case "pages": {
@@ -103,8 +100,8 @@ function frequencyOf(term: string, { topic }: Searchable): number {
 }
 
 /** BM25 in Lucene's form. The length of a text is that of its words in UTF-8, with the spaces around them. */
-function scoreOf(key: Searchable, terms: readonly string[], all: readonly Searchable[], padding: number): number {
-  const lengthOf = ({ topic }: Searchable): number => Buffer.byteLength(topics[topic]!.words.join("  ")) + padding;
+function scoreOf(key: Searchable, terms: readonly string[], all: readonly Searchable[]): number {
+  const lengthOf = ({ topic }: Searchable): number => Buffer.byteLength(topics[topic]!.words.join("  ")) + 3;
   const meanLength = all.reduce((sum, each) => sum + lengthOf(each), 0) / all.length;
   let score = 0;
   for (const term of terms) {

@@ -14,7 +14,6 @@ import {
   volatile,
   watch,
 } from "#maceken/index.js";
-import { hasDefaults } from "../../lib/defaults.ts";
 import { convert, Data, groupOf, orderOf, show } from "./data.ts";
 import {
   type Call,
@@ -233,9 +232,8 @@ class Member extends Service<typeof effects> {
       }
       case "alarm": {
         const tick = this.alarm?.tick ?? alarmTickAfter(this.tick);
-        // From "0.7" on, another period counts from when the timer was first set, so it may differ only by a millisecond.
-        const continued = hasDefaults(outside.stage.program.defaults, "0.7") ? this.alarm : undefined;
-        const periodMs = continued === undefined ? this.msUntil(tick, moments.alarms) : continued.periodMs ^ 1;
+        // Another period counts from when the timer was first set, so it may differ only by a millisecond.
+        const periodMs = this.alarm === undefined ? this.msUntil(tick, moments.alarms) : this.alarm.periodMs ^ 1;
         this.alarm = { tick, periodMs, timer: this.turn.every(this.ring, { name: "alarm", periodMs }) };
         return;
       }
@@ -446,7 +444,7 @@ const tooLong = "x".repeat(5_000);
 const byLabel = ({ path, data }: Member) => (data.label === "" ? undefined : { group: [data.label], row: path });
 const byAlias = ({ path, data }: Member) => (data.alias === "" ? undefined : { group: [data.alias], row: path });
 
-function listsOf(version: number, isGlobal: boolean, hasLines: boolean) {
+function listsOf(version: number, isGlobal: boolean) {
   return {
     unique: list(version % 2 === 1 ? byLabel : byAlias, { unique: true, ...(isGlobal && { global: true }) }),
     byValue: list(({ path, data: { value } }: Member) => ({
@@ -459,7 +457,7 @@ function listsOf(version: number, isGlobal: boolean, hasLines: boolean) {
         group: [group],
         order: value % 5,
         text: topics[topic]!.text,
-        row: { path, value: hasLines ? valueIn(group, { value, topic }) : value },
+        row: { path, value: valueIn(group, { value, topic }) },
       })),
     ),
     overflowing: list(({ data }: Member) => (data.overflows ? { row: tooLong } : undefined)),
@@ -474,17 +472,17 @@ function globalList(...groups: number[]) {
 
 /** The classes get the lists of this version, so all processes must change their version together. */
 export function shopOf(version: number, program: Program, sleep: boolean) {
-  const { isUndivided, fair = false, defaults } = program;
+  const { isUndivided, fair = false } = program;
   itemClass = JSON.stringify(program).includes("restless") ? RestlessItem : Item;
   taskClass = itemClass === Item ? Task : RestlessTask;
   Item.lists = {
-    ...listsOf(version, isUndivided === true, hasDefaults(defaults, "0.8")),
+    ...listsOf(version, isUndivided === true),
     even: globalList(0),
     odd: globalList(1),
     all: globalList(0, 1),
   };
-  Task.lists = listsOf(version, false, hasDefaults(defaults, "0.8"));
-  return app({ version, defaults, fair, ...(isUndivided && { parts: false }) })
+  Task.lists = listsOf(version, false);
+  return app({ version, fair, ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })
     .keyed("orgs/:org/items/:id", itemClass, { sleep, needsOwner: false })

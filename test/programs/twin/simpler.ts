@@ -1,5 +1,4 @@
 /** The programs that shrinking (../shrink.ts) tries in place of a program for the twins. */
-import { newestDefaults } from "../../lib/defaults.ts";
 import { shorter, without } from "../shrink.ts";
 import type { Program, Script, Step } from "./program.ts";
 
@@ -8,7 +7,6 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const simpler of shorter(history)) yield { ...program, history: simpler };
   for (const simpler of shorter(watched)) yield { ...program, watched: simpler };
   for (const name of ["fair", "bornLabel"]) if (name in program) yield without(program, name);
-  if (program.defaults !== newestDefaults) yield { ...program };
   for (const [index, event] of history.entries())
     for (const simpler of simplerSteps(event)) yield { ...program, history: history.with(index, simpler) };
   for (const [index, query] of watched.entries())

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { drawProgram } from "./draw.ts";
 import { runTwins } from "./run.ts";
@@ -36,50 +35,46 @@ test("the twins differ in how often a key is restarted, so they do sleep and cra
   );
 });
 
-// These programs found their faults without `defaults`.
-for (const defaults of [noDefaults, newestDefaults] as const) {
-  test(`the second run of a turn does not wait for the disk, if the first one has used volatile fields (defaults: ${defaults})`, async () => {
-    const { violations } = await runTwins({
-      seed: 4301,
-      defaults,
-      watched: [],
-      history: [
-        { op: "request", to: "b", via: "make", body: [] },
-        { op: "request", to: "b/tasks/2", via: "make", body: [] },
-        { op: "audit" },
-        { op: "request", to: "b", via: "later", body: [], other: [] },
-        { op: "request", to: "b/items/3", via: "make", body: [] },
-        {
-          op: "request",
-          to: "b",
-          via: "later",
-          body: [],
-          other: [
-            {
-              op: "hold",
-              n: 5,
-              body: [
-                {
-                  op: "make",
-                  to: "/tasks/2",
-                  body: [{ op: "make", to: "back", body: [{ op: "freeze" }, { op: "refuse" }] }],
-                },
-              ],
-            },
-          ],
-        },
-      ],
-    });
-    assert.deepEqual(violations, []);
+test("the second run of a turn does not wait for the disk, if the first one has used volatile fields", async () => {
+  const { violations } = await runTwins({
+    seed: 4301,
+    watched: [],
+    history: [
+      { op: "request", to: "b", via: "make", body: [] },
+      { op: "request", to: "b/tasks/2", via: "make", body: [] },
+      { op: "audit" },
+      { op: "request", to: "b", via: "later", body: [], other: [] },
+      { op: "request", to: "b/items/3", via: "make", body: [] },
+      {
+        op: "request",
+        to: "b",
+        via: "later",
+        body: [],
+        other: [
+          {
+            op: "hold",
+            n: 5,
+            body: [
+              {
+                op: "make",
+                to: "/tasks/2",
+                body: [{ op: "make", to: "back", body: [{ op: "freeze" }, { op: "refuse" }] }],
+              },
+            ],
+          },
+        ],
+      },
+    ],
   });
+  assert.deepEqual(violations, []);
+});
 
-  test(`a job does not go on if the turn that resolves its event also erases its key or its owner (defaults: ${defaults})`, async () => {
-    const erase = { op: "erase" } as const;
-    const history = [erase, { op: "make", to: "", body: [erase] } as const].flatMap((last) => [
-      { op: "request", to: "b/items/1", via: "make", body: [{ op: "job", n: 0 }] } as const,
-      { op: "request", to: "b/items/1", via: "make", body: [{ op: "release" }, last] } as const,
-    ]);
-    const { violations } = await runTwins({ seed: 5269, defaults, watched: [], history });
-    assert.deepEqual(violations, []);
-  });
-}
+test("a job does not go on if the turn that resolves its event also erases its key or its owner", async () => {
+  const erase = { op: "erase" } as const;
+  const history = [erase, { op: "make", to: "", body: [erase] } as const].flatMap((last) => [
+    { op: "request", to: "b/items/1", via: "make", body: [{ op: "job", n: 0 }] } as const,
+    { op: "request", to: "b/items/1", via: "make", body: [{ op: "release" }, last] } as const,
+  ]);
+  const { violations } = await runTwins({ seed: 5269, watched: [], history });
+  assert.deepEqual(violations, []);
+});

@@ -11,7 +11,7 @@ import { startSystem } from "maceken/testing";
 import { policyOf } from "#maceken/service/effect.js";
 import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
-import { shopWith } from "./shop.ts";
+import { shopWith } from "../../testing/tills.ts";
 
 const root = scratchDirectory("options");
 
@@ -55,7 +55,7 @@ test("an app and an effect ignore a value of another type with a warning, and re
 });
 
 test("so do nodes, pages, tests, the simulator and the checker", async () => {
-  const shop = shopWith(noDefaults);
+  const shop = shopWith();
   const own = { log: console, archive: true, admin: { name: "ann" }, parts: ["wheel"], takeBackFrom: new Date(0) };
   const options = { ...own, app: shop, name: "shop", data: join(root, "own"), http: "127.0.0.1:0" };
   await (await sharedNode(options).started()).stop();
@@ -78,10 +78,10 @@ test("digits in a string are no number", async () => {
   app({ version: 1, defaults: noDefaults, ...digits });
   const options = { ...digits, name: "shop", data: join(root, "digits") };
   await assert.rejects(
-    startNode({ ...options, app: shopWith(newestDefaults) }),
+    startNode({ ...options, app: shopWith() }),
     /`parts` of the node must be a number/,
   );
-  await using _ = await startNode({ ...options, app: shopWith(noDefaults) });
+  await using _ = await startNode({ ...options, app: shopWith() });
   assert.equal(existsSync(join(options.data, "part-0")), false);
 });
 

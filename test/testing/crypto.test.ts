@@ -7,7 +7,6 @@ import { check } from "maceken/check";
 import { always, call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { z } from "zod";
-import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 
 const sources = {
   global: () => crypto.randomUUID(),
@@ -33,7 +32,7 @@ class Tokens extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: newestDefaults }).service("tokens", () => new Tokens());
+const shop = app({ version: 1 }).service("tokens", () => new Tokens());
 const tokensWorld = world({
   nodes: { shop },
   clients: { ann: [call<Tokens>("shop/tokens").draw(), call<Tokens>("shop/tokens").draw()] },
@@ -72,10 +71,8 @@ test("a simulation repeats the values in its run without failures", async () => 
   assert.equal(violation, undefined, violation?.what);
 });
 
-test("a callback, an app without `defaults` and the checker are refused", async () => {
-  const old = app({ version: 1, defaults: noDefaults }).service("tokens", () => new Tokens());
-  await using system = await startSystem({ shop, old });
+test("a callback and the checker are refused", async () => {
+  await using system = await startSystem({ shop });
   await assert.rejects(system.client("shop/tokens").later(), /crypto\.randomBytes/);
-  await assert.rejects(system.client("old/tokens").draw(), { remedy: /defaults: "0.6"/ });
   await assert.rejects(check(tokensWorld), { code: "MK_NONDETERMINISTIC" });
 });

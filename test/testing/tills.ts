@@ -1,5 +1,5 @@
-/** A shop that shows each behaviour of `defaults`. All its apps share their classes and effects. */
-import { app, type AppOptions, effect, type EffectContext, list, Rejection, Service } from "maceken";
+/** A shop that shows what an app gets without any option. All its apps share their classes and effects. */
+import { app, effect, type EffectContext, list, Rejection, Service } from "maceken";
 
 export const signals: EffectContext["signal"][] = [];
 
@@ -81,8 +81,8 @@ export class Org extends Service {
 }
 
 /** `explicit`: the value of `fair`, `needsOwner` and `sleep`. */
-export function shopWith(defaults: AppOptions["defaults"], explicit?: boolean) {
-  return app({ version: 1, defaults, fair: explicit })
+export function shopWith(explicit?: boolean) {
+  return app({ version: 1, fair: explicit })
     .service("till", () => new Till())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/items/:id", Item as new (org: string, id: string) => Item, { needsOwner: explicit })
