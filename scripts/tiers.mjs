@@ -138,7 +138,6 @@ export const tiers = [
       "",
       "compatibility/sources/",
       "compatibility/cancelled-timers.",
-      "compatibility/defaults.",
       "compatibility/erased-names.",
       "compatibility/parts.",
       "compatibility/rates.",
@@ -154,7 +153,7 @@ export const tiers = [
 
 /** The tier long runs these files in so many shards, because an interruption loses all that a running process has done. */
 export const shards = {
-  "test/compatibility/sources/sources.long.test.ts": 12,
+  "test/compatibility/sources/sources.long.test.ts": 3,
   "test/memory/memory.long.test.ts": 6,
   "test/mutants/mutants.long.test.ts": 10,
 };

@@ -1,24 +1,26 @@
 /**
  * Goal: after any one damage to an archive or a backup, a restore gives exactly the state of its turn, or both the check and the
  * restore name the damage. Method: drawn histories (drawn-history.ts), and every harm to every object (damage-trials.ts). Samples
- * cover S3, parts, and what the last release has written. S3 is the small server of the tests, or the one in MACEKEN_S3.
+ * cover S3, parts, and what 0.4.0 has written. S3 is the small server of the tests, or the one in MACEKEN_S3.
  */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { openStore } from "#maceken/archive/archive-location.js";
 import { Folder } from "../lib/harness.ts";
-import { Installation } from "../lib/installation.ts";
-import { releases } from "../fixtures/releases.ts";
+import { olderData } from "../fixtures/older-data.ts";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
 import { DamageTrials, filesIn, type Victim } from "./damage-trials.ts";
-import { drawHistory, type HistoryOptions } from "./drawn-history.ts";
+import { drawHistory, type History, type HistoryOptions } from "./drawn-history.ts";
 import { S3Server, useS3 } from "./s3-server.ts";
 
 const sample = 20;
 
-interface Variant extends Partial<Pick<HistoryOptions, "directory" | "start" | "parts">> {
+interface Variant extends Partial<Pick<HistoryOptions, "directory" | "parts">> {
+  /** What the archive and the backup in `directory` hold. Without it, a history is drawn. */
+  readonly history?: History;
   readonly victim?: Victim;
   readonly sample?: number;
   readonly only?: "archive" | "backup";
@@ -27,9 +29,12 @@ interface Variant extends Partial<Pick<HistoryOptions, "directory" | "start" | "
 async function tryDamages(title: string, variant: Variant): Promise<void> {
   const folder = new Folder();
   const random = new Random(seed);
-  const { directory = folder.path, start = folder.start.bind(folder), parts = 1 } = variant;
+  const { directory = folder.path, parts = 1 } = variant;
   const victim = variant.victim ?? filesIn(join(directory, "archive"));
-  const history = await drawHistory(random, { directory, start, folder, archive: victim.location, runs: 5, parts });
+  const start = folder.start.bind(folder);
+  const history =
+    variant.history ??
+    (await drawHistory(random, { directory, start, folder, archive: victim.location, runs: 5, parts }));
   const trials = new DamageTrials(folder, history, random, parts > 1);
   const victims = {
     archive: victim,
@@ -52,13 +57,9 @@ test("every file of a backup", () => tryDamages("one piece", { only: "backup" })
 test("a node in parts", () => tryDamages("parts", { parts: 2, sample }));
 
 test("what 0.4.0 has written", () => {
-  const installation = new Installation(releases().find(({ version }) => version === "0.4.0")!, "0.4.0");
-  const start: HistoryOptions["start"] = (args, env) => {
-    for (const name of Object.keys(installation.env)) delete installation.env[name];
-    Object.assign(installation.env, env);
-    return installation.start(...args);
-  };
-  return tryDamages("0.4.0", { directory: installation.directory, start, sample });
+  const directory = olderData("drawn-history", "0.4.0");
+  const history = JSON.parse(readFileSync(join(directory, "model/history.json"), "utf8"));
+  return tryDamages("0.4.0", { directory, history, sample });
 });
 
 test("an archive in S3", async () => {

@@ -1,16 +1,15 @@
 /**
- * Goal: pages and nodes of version 0.3.0 and of today work with each other, and a kept call that waits long holds no other call back.
+ * Goal: pages and nodes of the last release and of today work with each other, and a kept call that waits long holds no other call back.
  * Method: as in logins.test.ts, with the released package.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { noDefaults } from "../lib/defaults.ts";
-import { Installation } from "../lib/installation.ts";
-import { Release } from "../fixtures/releases.ts";
+import { lastRelease } from "../fixtures/releases.ts";
+import { forRelease, Installation } from "../lib/installation.ts";
 import { findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
-import { moduleTextWith } from "../lib/module-text.ts";
+import { moduleText } from "../lib/module-text.ts";
 import { desks } from "./desk.ts";
 import { dataFolder, run } from "./live-harness.ts";
 import { sitesIn } from "./logins.ts";
@@ -20,26 +19,25 @@ const keep = '{ keep: "ann" }';
 
 describe("the calls of a page in Chromium", { skip: program === undefined }, () => {
   const open = sitesIn(program!);
-  const released = new Installation(new Release("08c2b026"), "0.2.0");
+  const released = new Installation(lastRelease(), "0.2.0");
   const releasedScript = readFileSync(join(released.directory, "node_modules/maceken/dist/bundle/browser.js"), "utf8");
-  const source = moduleTextWith(join(repository, "test/browser/desk.ts"), noDefaults);
+  const source = forRelease(moduleText(join(repository, "test/browser/desk.ts")));
   writeFileSync(join(released.directory, "desk.ts"), source);
 
-  test("a page of 0.3.0 calls and listens, and its call does not run for two users", async (t) => {
+  test("a page of the last release calls and listens, and its call does not run for two users", async (t) => {
     const site = await open(t, (await run(desks)).url);
     site.front.script = releasedScript;
     await site.load();
     await site.run("(async () => { for await (const [item] of api.desk.echo.live('jam')) return place(item); })()");
     await site.placeFailing("loses answers", "tea");
     await site.logIn("bob1");
-    // A try with ann's cookie may still be on its way. The tries of a call follow each other, so the second one from now has bob's.
-    for (let i = 0; i < 2; i++) await site.front.failing("loses answers", () => {});
+    await site.run("changed()");
     site.front.fault = undefined;
-    await site.reports("jam: done", "tea: MK_KEY_REUSED");
+    await site.reports("jam: done", "tea: MK_CLIENT_UNREACHABLE");
     await site.hasPlaced("jam for ann", "tea for ann");
   });
 
-  test("today's page sends the calls that a page of 0.3.0 has kept, once and before its own", async (t) => {
+  test("today's page sends the calls that a page of the last release has kept, once and before its own", async (t) => {
     const site = await open(t, (await run(desks)).url);
     const { script } = site.front;
     site.front.script = releasedScript;
@@ -54,7 +52,7 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
     await site.hasPlaced("a for ann", "b for ann", "c for ann");
   });
 
-  test("today's page works with a node of 0.3.0, also when a deployment is taken back during a call", async (t) => {
+  test("today's page works with a node of the last release, also when a deployment is taken back during a call", async (t) => {
     const data = dataFolder();
     const start = async (installation: Installation) => {
       const { process, ready } = await installation.node("desk.ts", "shop", data);

@@ -2,7 +2,6 @@
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { releases } from "../fixtures/releases.ts";
 import { linkedProject, packInto, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { sourcesOf, type Release } from "./shop.ts";
 
@@ -11,15 +10,9 @@ const { dependencies } = JSON.parse(readFileSync(join(repository, "package.json"
   dependencies: Record<string, string>;
 };
 
-/** With the newest build of maceken, or with its first release. */
-export function buildProject(packages: readonly string[], isReleased = false): string {
+export function buildProject(packages: readonly string[]): string {
   const project = temporaryDirectory("builds");
-  linkedProject(project, isReleased ? releases()[0].packageInto(project) : packInto(project), [
-    ...Object.keys(dependencies),
-    // Releases before 0.8.0 also need this package.
-    ...(isReleased ? ["asn1js"] : []),
-    ...packages,
-  ]);
+  linkedProject(project, packInto(project), [...Object.keys(dependencies), ...packages]);
   return project;
 }
 

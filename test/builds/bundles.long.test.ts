@@ -4,15 +4,14 @@
  * and killed, on data that the sources have begun. `npm run campaign -- matrix` has the other ways.
  */
 import assert from "node:assert/strict";
-import { cpSync, renameSync } from "node:fs";
+import { renameSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { removeDirectory, writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { buildProject, run, writeRelease } from "./build-project.ts";
 import { built, esbuild, register, rolldown } from "./bundlers.ts";
 import { expectState, runThroughReleases } from "./releases.ts";
-import { stateAfter } from "./shop.ts";
+import { olderData } from "../fixtures/older-data.ts";
 
 const project = buildProject(["esbuild", "rolldown"]);
 after(() => removeDirectory(project));
@@ -43,22 +42,18 @@ test("a source map that is deployed later counts, although the bundle was compil
   await expectState(project, command, "later", 0);
 });
 
-describe("data that an earlier MaceKen stored under the names", () => {
-  const earlier = buildProject(["esbuild"], true);
-  after(() => removeDirectory(earlier));
-  const takeOver = (): void => {
-    for (const folder of ["out", "data"]) cpSync(join(earlier, folder), join(project, folder), { recursive: true });
-  };
+describe("data that 0.1.0 has stored under the names", () => {
+  before(() => olderData("bundles", "0.1.0", join(project, "data")));
 
   test("of a minifier go on, with a source map and without", async () => {
-    writeRelease(earlier, 1);
-    for (const sourcemap of [true, false]) {
-      const command = await bundle(earlier, { minify: true, sourcemap });
-      const data = `earlier, ${sourcemap}`;
-      assert.deepEqual((await run(earlier, command, data)).said, [stateAfter(0), stateAfter(1)]);
-      takeOver();
-      // With a map, the first run stores the objects under their real names.
-      for (const runs of sourcemap ? [1, 2] : [1]) await expectState(project, command, data, runs);
+    // With a map, the first run stores the objects under their real names.
+    for (const [data, ...counts] of [
+      ["with-map", 1, 2],
+      ["without-map", 1],
+    ] as const) {
+      removeDirectory(join(project, "out"));
+      renameSync(join(project, `data/out-${data}`), join(project, "out"));
+      for (const runs of counts) await expectState(project, [...register, "out/esbuild.mjs"], data, runs);
     }
   });
 
@@ -73,10 +68,10 @@ describe("data that an earlier MaceKen stored under the names", () => {
           const Desk = class extends Service {
             static messages = { look: true, sell: true };
             things: object[] = [new Pen(), new Book()];
-            async sell() { await this.turn.sleep(3_600_000); this.things = []; }
+            async sell() { await this.turn.sleep(3e12); this.things = []; }
             look() { return this.things.map((each) => [each instanceof Pen, ...Object.values(each)]); }
           };
-          const desk = app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => new Desk());
+          const desk = app({ version: 1 }).service("desk", () => new Desk());
           startNode({ app: desk, name: "desk", data: process.argv[2]! }).then(async (node) => {
             node.client("desk").sell().catch(() => {});
             console.log(JSON.stringify(await node.client("desk").look()));
@@ -89,8 +84,7 @@ describe("data that an earlier MaceKen stored under the names", () => {
       [true, 1, "blue"],
       [false, 2, 3],
     ];
-    assert.deepEqual((await run(earlier, await build(earlier, pen + book), "desk")).said, things);
-    takeOver();
+    // The kept data are of `pen + book`.
     const exchanged = await build(project, book + pen);
     assert.match(String((await run(project, exchanged, "desk")).said), /MK_CLASS_MISSING.*_a/s);
     assert.deepEqual((await run(project, await build(project, pen + book), "desk")).said, things);

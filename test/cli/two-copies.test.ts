@@ -7,16 +7,13 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { releases, type Release } from "../fixtures/releases.ts";
+import { runnableReleases, type Release } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, servicesModule } from "../lib/harness.ts";
 import { post as postTo } from "../lib/post.ts";
 
-/** 0.1.0 has neither `effect` nor `persistent`. */
 const prices = `
-import * as maceken from "maceken";
-const { effect = (run) => ([text]) => run({}, text), MaceKenError, persistent = () => {}, ref, Rejection } = maceken;
+import { effect, MaceKenError, persistent, ref, Rejection } from "maceken";
 export const refuse = (why) => { throw new Rejection(why, { code: "TOO_MUCH" }); };
 export const isRefusal = (error) => [error instanceof Rejection, error instanceof MaceKenError];
 export class TooMuch extends Rejection {}
@@ -48,7 +45,7 @@ export class Shop extends Service {
     try { throw new Rejection("mine"); } catch (error) { return isRefusal(error); }
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).service("stock", () => new Counter()).outside({ fax });
+export default app({ version: 1 }).service("shop", () => new Shop()).service("stock", () => new Counter()).outside({ fax });
 `;
 const run = ["run", "shop.js", "--name", "a", "--data", "data", "--http", "0"];
 
@@ -73,11 +70,11 @@ async function ask(url: string, method: string, ...args: unknown[]): Promise<rea
   return [response.status, await response.json()];
 }
 
-for (const build of ["newest", ...releases()] as const) {
+for (const build of ["newest", ...runnableReleases()] as const) {
   const name = build === "newest" ? "this build" : build.version;
   test(`a package whose own copy is ${name}`, async () => {
     const folder = new Folder();
-    const copy = copyInto(folder, build);
+    copyInto(folder, build);
     let node = folder.start(run);
     let url = await node.url();
     const post = (method: string, ...args: unknown[]) => ask(url, method, ...args);
@@ -91,27 +88,12 @@ for (const build of ["newest", ...releases()] as const) {
     await post("keep");
     const kept = [200, [true, "kept", "TOO_MUCH", 0]];
     assert.deepEqual(await post("kept"), kept);
-    // Copies share refs and classes since 0.3.0.
-    if (build === "newest" || !["0.1.0", "0.2.0"].includes(build.version)) {
-      assert.deepEqual(await post("order"), [200, [true, 2]]);
-      assert.deepEqual(await post("remember"), [200, "a/stock"]);
-      assert.deepEqual(await post("give"), [200, true]);
-      assert.deepEqual(await post("link"), [200, "http://localhost/x"]);
-      assert.deepEqual(await post("judge"), [200, [true, false]]);
-      assert.match((await post("send", "x"))[1].message, /failed 2 times: busy/);
-    } else {
-      for (const [method, message] of [
-        ["order", /^a ref to a\/stock was used while no turn runs of that copy of maceken/],
-        ["remember", /^shop\.where is a ref that another copy of maceken has made$/],
-        ["give", /arguments\[0\] is a ref that another copy of maceken has made$/],
-        ["link", /^shop\.site is an instance of URL/],
-      ] as const) {
-        const [, error] = await post(method);
-        assert.match(error.message, message);
-        assert.match(error.remedy, /There are 2: \S+ and \S+\. `npm dedupe` .* peer dependency/);
-        assert.ok(error.remedy.includes(copy), error.remedy);
-      }
-    }
+    assert.deepEqual(await post("order"), [200, [true, 2]]);
+    assert.deepEqual(await post("remember"), [200, "a/stock"]);
+    assert.deepEqual(await post("give"), [200, true]);
+    assert.deepEqual(await post("link"), [200, "http://localhost/x"]);
+    assert.deepEqual(await post("judge"), [200, [true, false]]);
+    assert.match((await post("send", "x"))[1].message, /failed 2 times: busy/);
     await node.kill("SIGKILL");
     node = folder.start(run);
     url = await node.url();
@@ -152,7 +134,7 @@ test("a program with another copy than the loader's is told so at the start", as
     "node_modules/prices/main.js",
     `import { app, Service, startNode } from "maceken";
 class Shop extends Service {}
-await startNode({ app: app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()), name: "a", data: "data" });`,
+await startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "a", data: "data" });`,
   );
   const args = ["--import", "maceken/register", "node_modules/prices/main.js"];
   const { stderr } = spawnSync(process.execPath, args, { cwd: folder.path, encoding: "utf8" });

@@ -16,15 +16,15 @@ import {
   outcomePayload,
   shortError,
 } from "#maceken/turn/state/payload.js";
-import { releases } from "../fixtures/releases.ts";
+import { lastRelease } from "../fixtures/releases.ts";
 
 const table = errorCodes as Record<string, { remedy: string; retriable: boolean; didNotRun: boolean }>;
 
-test("the codes that messages may name are those of the first release", () => {
-  const [first] = releases();
+test("the last release knows the codes that messages may name", () => {
+  const known = lastRelease().surface();
   assert.deepEqual(
-    [...releasedCodes].sort(),
-    first.surface().filter((line) => line.startsWith("MK_")),
+    [...releasedCodes].filter((code) => !known.includes(code)),
+    [],
   );
 });
 

@@ -1,16 +1,17 @@
 /**
- * Goal: the names that keys had when 0.4.0 erased them leave the backups and the snapshots of the newest build, and 0.4.0 can
- * go on with these data, also from an archive that began before. Backups lose the names in parts and with a log in PostgreSQL too,
- * and a standby of 0.4.0 can use them again. Method: real processes, whose keys sleep whenever they are idle.
+ * Goal: the names that keys had when 0.4.0 erased them leave the backups and the snapshots of the newest build, and an archive that
+ * began before goes on. Backups lose the names in parts and with a log in PostgreSQL too, and a standby of the last release can use
+ * them again. Method: real processes, whose keys sleep whenever they are idle.
  */
 import assert from "node:assert/strict";
 import { readdirSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { partOf } from "#maceken/index.js";
-import { releasesSince } from "../fixtures/releases.ts";
-import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { olderData } from "../fixtures/older-data.ts";
+import { lastRelease } from "../fixtures/releases.ts";
 import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
+import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("erased-names");
@@ -25,17 +26,17 @@ export class Team extends Service {
   members() { return this.roles; }
   leave() { this.turn.erase(); }
 }
-export default app({ version: 1 }).keyed("teams/:id", Team);
+export default app({ version: 1, defaults: "0.9" }).keyed("teams/:id", Team);
 `;
 
-function install(build: ConstructorParameters<typeof Installation>[0], mode = "development"): Installation {
+function install(build: ConstructorParameters<typeof Installation>[0]): Installation {
   const installed = new Installation(build, "0.2.0");
   writeFileSync(join(installed.directory, "club.ts"), program);
-  installed.env["NODE_ENV"] = mode;
+  installed.env["NODE_ENV"] = "development";
   return installed;
 }
 
-const old = install(releasesSince("0.4.0")[0]!);
+const old = install(lastRelease());
 const newest = install("newest");
 
 async function run(installed: Installation, ...args: string[]): Promise<string> {
@@ -57,21 +58,14 @@ async function assertMembers(node: RunningNode, teams: Record<string, string>): 
     assert.deepEqual((await node.post(`teams/${id}/members`, [])).body, name === "" ? {} : { [name]: "member" });
 }
 
-test("names that 0.4.0 has kept are removed, and 0.4.0 reads and continues the result", async () => {
-  const [data, archive] = [join(root, "data"), join(root, "archive")];
+test("names that 0.4.0 has kept are removed, and its archive goes on", async () => {
+  const kept = olderData("erased-names", "0.4.0");
+  const [data, archive] = [join(kept, "data"), join(kept, "archive")];
   const start = (installed: Installation): Promise<RunningNode> =>
-    installed.node("club.ts", "club", data, "--archive", archive);
+    installed.node("club.ts", "club", data, "--archive", archive, "--keep-archive", "36500 d");
+  assert.ok(hasText(data, "gone@", /^snapshot-/));
 
-  let node = await start(old);
-  await node.post("teams/a/invite", ["stays@example.org"]);
-  await node.post("teams/b/invite", ["gone@example.org"]);
-  await node.post("teams/b/leave", []);
-  await eventually("the key sleeps", async () => hasText(data, "teams", /^sorted-/));
-  await run(old, "backup", data, join(root, "old backup"));
-  assert.ok(hasText(join(root, "old backup"), "gone@"));
-  await node.process.kill("SIGTERM");
-
-  node = await start(newest);
+  let node = await start(newest);
   await run(newest, "compact", data);
   // Older snapshots stay until the archive no longer needs them.
   const snapshots = readdirSync(data).filter((name) => name.startsWith("snapshot-"));
@@ -89,7 +83,7 @@ test("names that 0.4.0 has kept are removed, and 0.4.0 reads and continues the r
 
   for (const [index, source] of [archive, join(root, "later backup")].entries()) {
     const restored = join(root, `restored ${index}`);
-    await run(old, "restore", source, restored);
+    await run(newest, "restore", source, restored);
     node = await newest.node("club.ts", "club", restored);
     await assertMembers(node, teams);
     await node.kill();
@@ -164,14 +158,12 @@ for (const [place, parts] of [
     await node.process.kill("SIGTERM");
   });
 
-test("a standby of 0.4.0 uses a name again that a backup has left out, and 0.4.0 restores that backup", {
+test("a standby of the last release uses a name again that a backup has left out, and it restores that backup", {
   skip,
 }, async (t) => {
   const log = await database(t);
-  const [backup, restored] = [join(root, "beside a standby"), join(root, "restored by 0.4.0")];
-  // A write to a sleeping key would close the log to 0.4.0, so the keys of this process stay awake.
-  const awake = install("newest", "production");
-  let node = await awake.node("club.ts", "club", undefined, ...log);
+  const [backup, restored] = [join(root, "beside a standby"), join(root, "restored by the release")];
+  let node = await newest.node("club.ts", "club", undefined, ...log);
   await node.post("teams/a/invite", ["stays@example.org"]);
   await node.post("teams/b/invite", ["gone@example.org"]);
   await node.post("teams/b/leave", []);

@@ -1,19 +1,16 @@
 /**
- * Goal: in the data of a release, the last effects of erased keys survive a later erasure, and keys without an owner go on when their
- * kind gets `needsOwner`. Method: real processes; the release writes the data while the provider is down, and is killed.
+ * Goal: in the data of a release, the last effects of erased keys survive a later erasure, and keys that were created without an owner
+ * go on. Method: the kept data of releases with and without marks on such effects. They were killed while the provider was down.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { releasesToRun } from "../fixtures/releases.ts";
-import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { clockOfOlderData, olderData, writersOf } from "../fixtures/older-data.ts";
+import { Installation, type RunningNode } from "../lib/installation.ts";
 
-const root = scratchDirectory("erasing");
-
-const program = (options: string): string => `
+const program = `
 import { app, effect, Service } from "maceken";
 const effects = {
   hangs: effect(() => new Promise(() => {})),
@@ -38,11 +35,13 @@ export class Upload extends Service {
 
 export default app({ version: 1 })
   .keyed("teams/:team", Team)
-  .keyed("teams/:team/uploads/:id", Upload, ${options})
+  .keyed("teams/:team/uploads/:id", Upload)
   .outside(effects);
 `;
 
 const newest = new Installation("newest", "0.2.0");
+Object.assign(newest.env, clockOfOlderData());
+writeFileSync(join(newest.directory, "files.ts"), program);
 
 /** The arguments of the stored effects, and of those in dead letters. */
 function effectsIn(data: string): { running: unknown[]; failed: unknown[] } {
@@ -55,25 +54,14 @@ function effectsIn(data: string): { running: unknown[]; failed: unknown[] } {
   };
 }
 
-for (const release of releasesToRun("0.4.0"))
-  test(`an erasure leaves the last effects that ${release.version} has stored, and needsOwner leaves its keys`, async () => {
-    const data = join(root, release.version);
-    const start = (build: Installation, options: string): Promise<RunningNode> => {
-      writeFileSync(join(build.directory, "files.ts"), program(options));
-      return build.node("files.ts", "files", data);
-    };
+for (const writer of writersOf("last-effects"))
+  test(`an erasure leaves the last effects that ${writer} has stored, and its keys without an owner go on`, async () => {
+    const data = olderData("last-effects", writer);
+    assert.deepEqual(effectsIn(data), { running: ["last", "other"], failed: ["last", "other"] });
     const statusOf = async (node: RunningNode, path: string, ...args: unknown[]): Promise<number> =>
       (await node.post(`teams/${path}`, args)).status;
 
-    const old = await start(new Installation(release, "0.2.0"), "{}");
-    for (const key of ["red", "red/uploads/erased", "red/uploads/alive", "nobody/uploads/old"])
-      assert.equal(await statusOf(old, `${key}/create`), 200);
-    assert.equal(await statusOf(old, "red/uploads/erased/ask", "last", true), 200);
-    assert.equal(await statusOf(old, "red/uploads/alive/ask", "other", false), 200);
-    await eventually("the dead letters", async () => effectsIn(data).failed.length === 2);
-    await old.kill();
-
-    const node = await start(newest, "{ needsOwner: true }");
+    const node = await newest.node("files.ts", "files", data);
     assert.equal(await statusOf(node, "red/erase"), 200);
     assert.equal(await statusOf(node, "nobody/uploads/old/create"), 200);
     assert.equal(await statusOf(node, "nobody/uploads/new/create"), 404);

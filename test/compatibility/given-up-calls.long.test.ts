@@ -10,10 +10,9 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { releases, releasesSince } from "../fixtures/releases.ts";
-import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
 import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 
 const desks = `
 import { existsSync } from "node:fs";
@@ -25,7 +24,7 @@ export class Desk extends Service {
   dawdle(signal) { if (!existsSync(signal)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100); }
   count() { return this.stamps; }
 }
-export default app({ version: 1, defaults: "0.7" }).service("busy", () => new Desk()).service("idle", () => new Desk());
+export default app({ version: 1, defaults: "0.9" }).service("busy", () => new Desk()).service("idle", () => new Desk());
 `;
 
 const caller = `
@@ -59,16 +58,18 @@ async function giveUp(ofClient: Installation, ofNode: Installation, name: string
   await node.kill();
 }
 
-for (const release of [releases()[0], ...releasesSince("0.6.0")])
-  test(`a client of ${release.version} gives up`, () =>
-    giveUp(new Installation(release, "0.5.0"), newest, release.version));
+const older = runnableReleases().map((release) => ({
+  version: release.version,
+  installed: new Installation(release, "0.5.0"),
+}));
 
-// Before 0.7.0, requests did not go round robin.
-for (const release of releasesSince("0.7.0"))
-  test(`a node of ${release.version} runs the call of the newest client`, () =>
-    giveUp(newest, new Installation(release, "0.5.0"), "newest"));
+for (const { version, installed } of older) {
+  test(`a client of ${version} gives up`, () => giveUp(installed, newest, version));
 
-const doors = (defaults: string): string => `
+  test(`a node of ${version} runs the call of the newest client`, () => giveUp(newest, installed, "newest"));
+}
+
+const doors = `
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, Service } from "maceken";
@@ -84,7 +85,7 @@ async function authenticate(request) {
   while (signal !== null && !existsSync(signal)) await delay(20);
   return "ann";
 }
-export default app({ version: 1, defaults: "${defaults}" }).keyed("doors/:id", Door).http({ authenticate });
+export default app({ version: 1, defaults: "0.9" }).keyed("doors/:id", Door).http({ authenticate });
 `;
 
 /** Gives up a call to each door, and then locks the doors with even numbers. */
@@ -142,26 +143,21 @@ async function lock(
   await current.kill();
 }
 
-function startDoors(
-  installation: Installation,
-  defaults: string,
-  data: string,
-  ...options: string[]
-): Promise<RunningNode> {
-  writeFiles(installation.directory, { "doors.ts": doors(defaults) });
+function startDoors(installation: Installation, data: string, ...options: string[]): Promise<RunningNode> {
+  writeFiles(installation.directory, { "doors.ts": doors });
   return installation.node("doors.ts", "doors", data, ...options);
 }
 
-const earlier = new Installation(releasesSince("0.7.0").find(({ version }) => version === "0.7.0")!, "0.5.0");
+for (const { version, installed } of older) {
+  test(`no given-up call of a client of ${version} follows its later call to the same owner`, async () =>
+    lock(installed, await startDoors(newest, `doors-${version}`), 4));
 
-test("no given-up call of a client of 0.7.0 follows its later call to the same owner", async () =>
-  lock(earlier, await startDoors(newest, "0.7", "doors"), 4));
-
-test("a node of 0.7.0 drops a given-up call after a later one to the same service", async () =>
-  lock(newest, await startDoors(earlier, "0.7", "doors"), 1));
+  test(`a node of ${version} drops a given-up call after a later one to the same owner`, async () =>
+    lock(newest, await startDoors(installed, "doors"), 4));
+}
 
 test("no given-up call follows a later one in a node in parts", async () =>
-  lock(newest, await startDoors(newest, newestDefaults, "doors-parts", "--parts", "2"), 12));
+  lock(newest, await startDoors(newest, "doors-parts", "--parts", "2"), 12));
 
 /** Only the old process of a program with `server` forwards the requests that it still has. */
 const programWithServer = `import { createServer } from "node:http";
@@ -174,7 +170,7 @@ console.log(JSON.stringify({ ready: true, http: node.address.http }));
 `;
 
 test("no given-up call follows a later one through a take-over", async () => {
-  writeFiles(newest.directory, { "doors.ts": doors(newestDefaults), "serve.ts": programWithServer });
+  writeFiles(newest.directory, { "doors.ts": doors, "serve.ts": programWithServer });
   const start = (): Promise<RunningNode> => whenReady(newest.start("--import", "maceken/register", "serve.ts"));
   await lock(newest, await start(), 4, start);
 });

@@ -10,21 +10,21 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { olderServicesModule } from "../lib/harness.ts";
-import { releases, releasesToRun } from "../fixtures/releases.ts";
+import { servicesModule } from "../lib/harness.ts";
+import { releases, runnableReleases } from "../fixtures/releases.ts";
+import { eventually, forRelease, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { allTraffic, type Client, smallCalls, startServer, Traffic, writeSite } from "../lib/heavy-traffic.ts";
+import { allTraffic, startServer, Traffic, writeSite } from "../lib/heavy-traffic.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);
-const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
+const older = runnableReleases().map((release) => ({ release, installed: new Installation(release, version) }));
 const data = scratchDirectory("hand-overs");
 
 const counter = (number: number) => ({
-  "services.ts": olderServicesModule,
+  "services.ts": forRelease(servicesModule),
   "counter.ts": `import { appOf, Counter } from "./services.ts";\nexport default appOf({ counter: Counter }, ${number});\n`,
 });
 writeFiles(newest.directory, counter(2));
@@ -65,7 +65,7 @@ for (const { release, installed } of older)
     const second = await start(newest, "--take-over");
     assert.deepEqual(second.ready["http"], first.ready["http"]);
     assert.equal((await first.process.ended).code, 0);
-    const third = await start(installed, "--take-over", "--take-back");
+    const third = await start(installed, "--take-over", "--take-back-from", "2");
     assert.equal((await second.process.ended).code, 0);
     assertEachOnce(await stop());
     await third.kill();
@@ -91,20 +91,21 @@ test("the program's own server inherits the port of the last release and gives i
   t.after(() => second.kill("SIGKILL"));
   const exited = once(second, "exit");
   assert.equal((await first.process.ended).code, 0);
-  const third = await start("--take-over", "--take-back");
+  const third = await start("--take-over", "--take-back-from", "2");
   assert.deepEqual(await exited, [0, null]);
   assertEachOnce(await stop());
   await third.kill();
 });
 
-for (const { release, installed } of older.filter((each) => !each.release.isBefore("0.7.0"))) {
+for (const { release, installed } of older) {
   const startSite = (build: Installation, directory: string): Promise<RunningNode> => {
-    writeSite(build, 1, "0.7");
+    writeSite(build, 1, "0.9");
+    writeFiles(build.directory, { "site.ts": forRelease(readFileSync(join(build.directory, "site.ts"), "utf8")) });
     return whenReady(startServer(build, join(data, directory)));
   };
-  const takeOver = async (from: Installation, to: Installation, clients: readonly Client[], name: string) => {
+  const takeOver = async (from: Installation, to: Installation, name: string) => {
     const old = await startSite(from, name);
-    const traffic = await Traffic.start((old.ready["http"] as { port: number }).port, clients);
+    const traffic = await Traffic.start((old.ready["http"] as { port: number }).port, allTraffic);
     const next = await startSite(to, name);
     await traffic.useIdleConnections();
     await traffic.progress();
@@ -114,27 +115,11 @@ for (const { release, installed } of older.filter((each) => !each.release.isBefo
   };
 
   test(`${release.version} takes over the program's own server under any load, and no request fails`, () =>
-    takeOver(newest, installed, allTraffic, `load to ${release.version}`));
+    takeOver(newest, installed, `load to ${release.version}`));
 
-  // A release may stop passing connections on if its calls fill the channel, which no later version can prevent.
-  test(`the program's own server of ${release.version} is taken over under many small calls, and no request fails`, () =>
-    takeOver(installed, newest, smallCalls, `load from ${release.version}`));
+  test(`the program's own server of ${release.version} is taken over under any load, and no request fails`, () =>
+    takeOver(installed, newest, `load from ${release.version}`));
 }
-
-test("0.1.0 cannot hand a node over: it goes on, and the newest build says what to do", async () => {
-  const [first] = releases();
-  const installed = new Installation(first, first.version);
-  writeFiles(installed.directory, counter(1));
-  const start = (build: Installation, ...more: string[]) =>
-    build.run("counter.ts", "counter", join(data, first.version), ...more);
-  const old = await whenReady(start(installed));
-  const refused = await start(newest, "--take-over").ended;
-  assert.match(refused.stderr, /"MK_TAKE_OVER_FAILED".*too old.*`--wait`/);
-  assert.equal((await old.post("counter/add", [])).body, 1);
-  const waiting = start(newest, "--wait", "60");
-  await old.process.kill("SIGTERM");
-  assert.equal((await (await whenReady(waiting)).post("counter/add", [])).body, 2);
-});
 
 const isHere = findPostgres() !== undefined || process.env["CI"] !== undefined;
 
@@ -161,7 +146,7 @@ describe("with the log in PostgreSQL", { skip: !isHere && "PostgreSQL is not ins
       const first = await whenReady(start(installed));
       const stop = load(first);
       const second = await whenReady(start(newest, "--take-over"));
-      let owner = await whenReady(start(installed, "--take-over", "--take-back"));
+      let owner = await whenReady(start(installed, "--take-over", "--take-back-from", "2"));
       const answers = await stop();
       assertEachOnce(answers);
       await Promise.all([first.kill(), second.kill()]);
@@ -217,7 +202,7 @@ for (const { release, installed } of older)
     await next.kill();
     assert.match(await log(newest), /count: 0 -> 7/);
     assert.equal((await installed.start("verify", place).ended).code, 0);
-    const old = await installed.node("counter.ts", "counter", place, "--take-back");
+    const old = await installed.node("counter.ts", "counter", place, "--take-back-from", "2");
     assert.equal((await old.post("counter/add", [1])).body, 8);
     await old.kill();
     assert.match(await log(newest), /count: 0 -> 7[^]*count: 7 -> 8/);

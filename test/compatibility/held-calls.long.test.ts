@@ -1,18 +1,13 @@
 /**
  * Goal: a call that a release holds for an operator runs once in the newest build, although that release has let its idempotency key
- * expire (K10). Method: real processes that keep answers for a second. A node expires keys when it starts.
+ * expire (K10). Method: the kept data of 0.4.0, which kept answers for a second, and has held one request twice.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
-import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { releasesSince } from "../fixtures/releases.ts";
-import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
-
-const root = scratchDirectory("held");
+import { clockOfOlderData, olderData } from "../fixtures/older-data.ts";
+import { Installation, type RunningNode } from "../lib/installation.ts";
 
 const program = `
 import { app, Service } from "maceken";
@@ -55,28 +50,18 @@ const send = (node: RunningNode, what: keyof typeof requests) =>
 const open = (node: RunningNode) => node.post("accounts/ann/open", [], { "idempotency-key": "open" });
 const all = Object.keys(requests) as (keyof typeof requests)[];
 
-for (const release of releasesSince("0.4.0").filter(({ version }) => version === "0.4.0"))
-  test(`held calls whose keys ${release.version} has forgotten run once`, async () => {
-    const [old, newest] = [new Installation(release, release.version), new Installation("newest", release.version)];
-    for (const { directory } of [old, newest]) writeFileSync(join(directory, "payouts.ts"), program);
-    const data = join(root, release.version);
-    let node = await old.node("payouts.ts", "shop", data, "--keep-answers", "1s");
-    for (const what of all) assert.equal((await send(node, what)).status, 503);
-    assert.equal((await open(node)).status, 503);
-    await sleep(1_500);
-    await node.kill();
-    node = await old.node("payouts.ts", "shop", data, "--keep-answers", "1s");
-    await eventually("the keys expire", async () => readDirectory(data).kernel.view.state.keys.size === 0);
-    assert.equal((await send(node, "repeated")).status, 503);
-    await node.kill();
-
-    node = await newest.node("payouts.ts", "shop", data);
-    await node.post("accounts/ann/close", []);
-    assert.match(JSON.stringify((await open(node)).body), /MK_ERASED/, "an erased call is not taken for a reused key");
-    await node.post("payouts/repair", []);
-    for (const what of all) assert.equal((await send(node, what)).status, 503, what);
-    await newest.start("dead", "retry", data, "--all").ended;
-    for (const what of all) assert.deepEqual(await send(node, what), { status: 200, body: what });
-    assert.deepEqual((await node.post("payouts/all", [])).body, all);
-    await node.kill();
-  });
+test("held calls whose keys 0.4.0 has forgotten run once", async () => {
+  const newest = new Installation("newest", "0.4.0");
+  Object.assign(newest.env, clockOfOlderData());
+  writeFileSync(join(newest.directory, "payouts.ts"), program);
+  const data = olderData("held-calls", "0.4.0");
+  const node = await newest.node("payouts.ts", "shop", data);
+  await node.post("accounts/ann/close", []);
+  assert.match(JSON.stringify((await open(node)).body), /MK_ERASED/, "an erased call is not taken for a reused key");
+  await node.post("payouts/repair", []);
+  for (const what of all) assert.equal((await send(node, what)).status, 503, what);
+  await newest.start("dead", "retry", data, "--all").ended;
+  for (const what of all) assert.deepEqual(await send(node, what), { status: 200, body: what });
+  assert.deepEqual((await node.post("payouts/all", [])).body, all);
+  await node.kill();
+});

@@ -1,48 +1,35 @@
 /**
  * Goal: data in which a release has let a stored field hide a getter still start, with a warning, while the same edit is refused on data
- * that it has not reached. Method: each release runs the versions of a program, then the newest runs on its directory.
+ * that it has not reached. Method: kept data of the program with a field, and after it has got the getter.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { releasesBefore } from "../fixtures/releases.ts";
-import { writeFiles } from "../lib/consumer-project.ts";
+import { olderData, writersOf } from "../fixtures/older-data.ts";
 import { Installation } from "../lib/installation.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 
-const account = (members: string): Record<string, string> => ({
-  "account.ts": `import { app, Service } from "maceken";
+const account = `import { app, Service } from "maceken";
 class Account extends Service {
   static readonly messages = { read: true };
-  ${members}
+  get balance() { return 0; }
   read() { return this.balance; }
 }
 export default app({ version: 1 }).service("account", () => new Account());
-`,
-});
-const withField = account("balance = 100;");
-const withGetter = account("get balance() { return 0; }");
+`;
 
 const newest = new Installation("newest", "0.1.0");
-writeFiles(newest.directory, withGetter);
+writeFiles(newest.directory, { "account.ts": account });
 
 // Later releases refuse to start with such a getter, so their data never have one.
-for (const release of releasesBefore("0.4.0"))
-  test(`a field that hides a getter in data of ${release.version}`, async () => {
-    const released = new Installation(release, "0.1.0");
-    const data = join(released.directory, "account-data");
-    const readIn = async (installation: Installation): Promise<unknown> => {
-      const node = await installation.node("account.ts", "bank", data);
-      const { body } = await node.post("account/read", []);
-      await node.kill();
-      return body;
-    };
-    const dryRun = () => newest.start("upgrade", "--dry-run", data, "account.ts").ended;
-    writeFiles(released.directory, withField);
-    await readIn(released);
-    assert.match((await dryRun()).stderr, /MK_FIELD_HIDES_MEMBER/);
+for (const writer of writersOf("hidden-members"))
+  test(`a field that hides a getter in data of ${writer}`, async () => {
+    const kept = olderData("hidden-members", writer);
+    const dryRun = (folder: string) => newest.start("upgrade", "--dry-run", join(kept, folder), "account.ts").ended;
+    assert.match((await dryRun("field")).stderr, /MK_FIELD_HIDES_MEMBER/);
 
-    writeFiles(released.directory, withGetter);
-    await readIn(released);
-    assert.equal(await readIn(newest), 100);
-    assert.match((await dryRun()).stdout, /Account\.balance hides the getter[^]*It would start/);
+    const node = await newest.node("account.ts", "bank", join(kept, "getter"));
+    assert.equal((await node.post("account/read", [])).body, 100);
+    await node.kill();
+    assert.match((await dryRun("getter")).stdout, /Account\.balance hides the getter[^]*It would start/);
   });

@@ -1,21 +1,19 @@
 /**
  * Goal: the keys that a release has stored, with their waiting work, go on in the newest build, can become a kind with
- * a list, and can be erased without a trace. Method: real processes; the release writes the data and is killed.
+ * a list, and can be erased without a trace. Method: the kept data of a factory of carts, whose node was killed.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { releasesToRun } from "../fixtures/releases.ts";
+import { clockOfOlderData, olderData, writersOf } from "../fixtures/older-data.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = scratchDirectory("keys");
-
-/** Version 1 is written for the releases. Version 2 names the kind, and adds a list and a field. The key `desk` calls the others. */
-const program = (version: 1 | 2): string => `
-import { app, effect, ${version === 2 ? "list, " : ""}ref, Service } from "maceken";
+/** Version 1 had a factory, and `later` deferred its reply. This version names the kind, and adds a list and a field. The key `desk` calls the others. */
+const program = `
+import { app, effect, list, ref, Service } from "maceken";
 const effects = { never: effect(() => new Promise(() => {})) };
 const day = 86_400_000;
 
@@ -31,14 +29,14 @@ export class Cart extends Service {
     fill: true, nap: true, approval: true, approve: true, ask: true, later: true, end: true, erase: true,
     call: true, outcomes: true, whenEmpty: { guard: (cart) => cart.secret === "", otherwise: "defer" },
   };
-  ${version === 2 ? "static readonly lists = { all: list((cart) => ({ row: cart.key })) };" : ""}
+  static readonly lists = { all: list((cart) => ({ row: cart.key })) };
   key;
   secret = "";
   got = [];
   poller;
   event;
   answer;
-  ${version === 2 ? 'added = console.error("initialiser of " + this.key + ".");' : ""}
+  added = console.error("initialiser of " + this.key + ".");
   constructor(key) { super(); this.key = key; }
   fill(secret, hasCalls) {
     this.secret = secret;
@@ -55,7 +53,7 @@ export class Cart extends Service {
   async approval() { this.event = this.turn.event(); return await this.event; }
   approve() { this.event.resolve("approved " + this.turn.self.service); }
   async ask(secret) { await ref("absent/bank").pay(); return secret; }
-  later() { this.answer = this.turn.deferReply(); return this.answer; }
+  later() { this.answer = this.turn.event(); return this.answer; }
   whenEmpty(_secret) {}
   end() { this.turn.end(); }
   erase() { this.turn.erase(); }
@@ -69,15 +67,18 @@ export class Reports extends Service {
   carts() { return Cart.lists.all().page().rows; }
 }
 
-export default app({ version: ${version} })
-  ${version === 2 ? '.service("reports", () => new Reports())' : ""}
-  .keyed(${version === 2 ? '"carts/:customer", Cart, { wasUnnamed: true }' : "(key) => new Cart(key)"})
+export default app({ version: 2 })
+  .service("reports", () => new Reports())
+  .keyed("carts/:customer", Cart, { wasUnnamed: true })
+  .http({ exactPaths: false })
   .outside(effects);
 `;
 
 const [ann, bob] = ["ann@example.org", "bob"];
 const waits = ["approval", "ask", "later", "nap", "whenEmpty"];
 const newest = new Installation("newest", "0.2.0");
+Object.assign(newest.env, clockOfOlderData());
+writeFileSync(join(newest.directory, "shop.ts"), program);
 
 async function call(node: RunningNode, key: string, method: string, ...args: unknown[]): Promise<any> {
   const { status, body } = await node.post(`${encodeURIComponent(key)}/${method}`, args);
@@ -92,26 +93,13 @@ function workIn(data: string): Record<string, number> {
   return Object.fromEntries(tables.map(([name, table]) => [name, table?.size ?? 0]));
 }
 
-for (const release of releasesToRun("0.2.0"))
-  test(`keys of ${release.version} become a kind with a list, and erasing one leaves none of its work`, async () => {
-    const installed = new Installation(release, "0.2.0");
-    const data = join(root, release.version);
-    const start = (build: Installation, version: 1 | 2): Promise<RunningNode> => {
-      writeFileSync(join(build.directory, "shop.ts"), program(version));
-      return build.node("shop.ts", "shop", data);
-    };
-
-    const old = await start(installed, 1);
-    for (const key of [ann, bob]) {
-      await call(old, key, "fill", `secret of ${key}`, true);
-      for (const method of waits) await call(old, "desk", "call", key, method, `secret of ${key}`);
-    }
-    await call(old, "ended", "fill", "secret of ended", false);
-    await call(old, "ended", "end");
-    await old.kill();
+for (const writer of writersOf("unnamed-keys"))
+  test(`keys of ${writer} become a kind with a list, and erasing one leaves none of its work`, async () => {
+    const data = olderData("unnamed-keys", writer, join(scratchDirectory("keys"), "data"));
+    const start = (): Promise<RunningNode> => newest.node("shop.ts", "shop", data);
     const before = workIn(data);
 
-    const node = await start(newest, 2);
+    const node = await start();
     assert.deepEqual(await call(node, "reports", "carts"), [ann, bob, "desk"]);
     assert.deepEqual(node.process.stderr.match(/(?<=initialiser of ).*(?=\.$)/gm)?.sort(), [ann, bob, "desk"]);
     await call(node, ann, "erase");
@@ -126,7 +114,7 @@ for (const release of releasesToRun("0.2.0"))
     const half = Object.entries(before).map(([table, size]) => [table, Math.floor(size / 2)]);
     assert.deepEqual(workIn(data), Object.fromEntries(half));
 
-    const again = await start(newest, 2);
+    const again = await start();
     // The backup of a running node begins with a new snapshot.
     const backup = `${data} backup`;
     assert.equal((await newest.start("backup", data, backup).ended).code, 0);
@@ -139,6 +127,4 @@ for (const release of releasesToRun("0.2.0"))
       (await call(again, "desk", "outcomes")).includes("bob approval: approved bob"),
     );
     await again.kill();
-    if (release.isBefore("0.4.0"))
-      await assert.rejects(start(installed, 1), /MK_DIRECTORY_FORMAT.*records of format 5/);
   });

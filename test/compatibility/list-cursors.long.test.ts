@@ -1,23 +1,20 @@
 /**
- * Goal: no cursor goes on at a wrong position when a release and the newest build take turns on the same data. Method: real processes. A
- * message from `restarted()` reads a page before the rebuild has begun.
+ * Goal: no cursor goes on at a wrong position after 0.5.0 has moved rows without noting their group. Method: kept data that 0.5.0 has
+ * run after 0.9.0, with a function that reverses the group y, and a cursor of each.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { releasesSince } from "../fixtures/releases.ts";
-import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { olderData, recordedAnswers } from "../fixtures/older-data.ts";
+import { Installation } from "../lib/installation.ts";
 
-const root = scratchDirectory("cursors");
-
-const program = (reversedTags: string): string => `
+const program = `
 import { app, list, Service } from "maceken";
 export class Card extends Service {
   static readonly messages = { set: true };
   static readonly lists = {
-    all: list((card) => ({ group: [card.tag], order: "${reversedTags}".includes(card.tag) ? -card.n : card.n, row: card.n })),
+    all: list((card) => ({ group: [card.tag], order: "xy".includes(card.tag) ? -card.n : card.n, row: card.n })),
   };
   tag = "";
   n = 0;
@@ -35,30 +32,12 @@ export class Table extends Service {
 export default app({ version: 1 }).service("table", () => new Table()).keyed("cards/:id", Card);
 `;
 
-for (const release of releasesSince("0.5.0").slice(0, 1))
-  test(`cursors stay safe when ${release.version} runs in between`, async () => {
-    const [old, newest] = [new Installation(release, "0.5.0"), new Installation("newest", "0.5.0")];
-    let node: RunningNode | undefined;
-    const deploy = async (build: Installation, reversedTags: string): Promise<void> => {
-      await node?.kill();
-      writeFileSync(join(build.directory, "game.ts"), program(reversedTags));
-      node = await build.node("game.ts", "game", join(root, "data"));
-    };
-    const page = (...args: unknown[]) => node!.post("table/page", args);
-
-    await deploy(newest, "");
-    for (const tag of "xy") for (const n of [1, 2]) await node!.post(`cards/${tag}${n}/set`, [tag, n]);
-    const ofY = (await page("y")).body.next;
-
-    await deploy(newest, "x");
-    await eventually("the early page", async () => (await node!.post("table/early", [])).body?.next !== undefined);
-    const provisional = (await node!.post("table/early", [])).body.next;
-    assert.deepEqual([(await page("x", provisional)).body.rows, (await page("y", ofY)).body.rows], [[1], [2]]);
-
-    await deploy(old, "xy");
-    assert.deepEqual([(await page("y")).body.rows, (await page("x", provisional)).status], [[2], 400]);
-
-    await deploy(newest, "xy");
-    assert.equal((await page("y", ofY)).status, 400, "the release has moved this group without noting it");
-    await node!.kill();
-  });
+test("cursors stay safe after 0.5.0 has run in between", async () => {
+  const newest = new Installation("newest", "0.5.0");
+  writeFileSync(join(newest.directory, "game.ts"), program);
+  const node = await newest.node("game.ts", "game", olderData("cursors", "0.9.0-then-0.5.0"));
+  const { beforeTheMove, afterTheMove } = recordedAnswers("cursors");
+  assert.equal((await node.post("table/page", ["y", beforeTheMove])).status, 400);
+  assert.deepEqual((await node.post("table/page", ["y", afterTheMove])).body.rows, [1]);
+  await node.kill();
+});

@@ -1,6 +1,6 @@
 /**
- * Goal: a refused call is sent again and runs once, whichever release its callee runs, and also if its caller goes back
- * to 0.7.0 meanwhile. A call that has run is never sent again. Method: real processes, which list their work.
+ * Goal: a refused call is sent again and runs once, whichever release its callee runs, and also if its caller has run
+ * 0.7.0 meanwhile. A call that has run is never sent again. Method: real processes, which list their work.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -8,9 +8,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { type Release, releasesSince, releasesToRun } from "../fixtures/releases.ts";
-import { freePorts } from "../lib/free-ports.ts";
+import { clockOfOlderData, olderData } from "../fixtures/older-data.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const billingProgram = (fits: boolean): string => `
@@ -42,11 +43,11 @@ export class Desk extends Service {
   static messages = { pay: true };
   pay(id) { return ref("billing/till").added(id); }
 }
-export default app({ version: ${fits ? 2 : 1} })
+export default app({ version: ${fits ? 2 : 1}, defaults: "0.9" })
   .service("till", () => new Till())${fits ? '.service("desk", () => new Desk())' : ""};
 `;
 
-const shopProgram = (defaults: string): string => `
+const shopProgram = `
 import { app, ref, Service } from "maceken";
 export class Till extends Service {
   static messages = { note: true, work: true };
@@ -73,28 +74,20 @@ export class Order extends Service {
     }
   }
 }
-export default app({ version: 1, defaults: "${defaults}", failure: "hold" })
+export default app({ version: 1, failure: "hold" })
   .service("till", () => new Till())
   .keyed("orders/:id", Order);
 `;
 
 /** The ID of an order names the service and the method that it calls. */
 const refused = ["desk-pay", "till-added", "till-closed", "till-strict"];
-/** Guarantee 16 leaves out a namesake's refusal that a release before 0.4.0 passes on. */
-const passedOnBy = (release: Release): string[] => [
-  "till-forwards",
-  "till-rethrows",
-  ...(release.isBefore("0.4.0") ? [] : ["till-namesake", "till-proxy"]),
-];
+const passedOn = ["till-forwards", "till-rethrows", "till-namesake", "till-proxy"];
 
-const install = (release: Release | "newest"): Installation => new Installation(release, "0.1.0");
-const newest = install("newest");
-const previous = install(releasesSince("0.7.0")[0]!);
+const newest = new Installation("newest", "0.1.0");
 
 /** Returns the functions that start the two nodes, each time on the same data. */
-async function twoTeams() {
+async function twoTeams(root = scratchDirectory("mismatches")) {
   const [port] = await freePorts(1);
-  const root = scratchDirectory("mismatches");
   const shopData = join(root, "shop");
   return {
     shopData,
@@ -104,7 +97,7 @@ async function twoTeams() {
       return build.node("billing.ts", "billing", join(root, "billing"), ...options);
     },
     startShop(build: Installation): Promise<RunningNode> {
-      writeFileSync(join(build.directory, "shop.ts"), shopProgram(build === newest ? "0.8" : "0.7"));
+      writeFileSync(join(build.directory, "shop.ts"), shopProgram);
       return build.node("shop.ts", "shop", shopData, "--peer", `billing=127.0.0.1:${port}`, "--awake-memory", "1MB");
     },
   };
@@ -143,11 +136,10 @@ function untilHeld(data: string, count: number): Promise<void> {
   return eventually(`${count} calls are held`, async () => lettersIn(data).length === count);
 }
 
-for (const release of releasesToRun("0.1.0"))
+for (const release of runnableReleases())
   test(`a callee of ${release.version} gets again what it has refused, and nothing that it has run`, async () => {
-    const callee = release.version === "0.7.0" ? previous : install(release);
+    const callee = new Installation(release, "0.1.0");
     const { shopData, startBilling, startShop } = await twoTeams();
-    const passedOn = passedOnBy(release);
     const all = [...refused, ...passedOn].toSorted();
     const [strict, shop] = await Promise.all([startBilling(callee, false), startShop(newest)]);
     await callOrders(shop, all, "place");
@@ -165,39 +157,19 @@ for (const release of releasesToRun("0.1.0"))
     await Promise.all([shop.kill(), billing.kill()]);
   });
 
-for (const kind of ["call", "asleep"])
-  test(`held calls of ${kind === "call" ? "awake" : "sleeping"} keys survive a rollback to 0.7.0`, async () => {
-    const { shopData, startBilling, startShop } = await twoTeams();
-    const expected = refused.map(() => kind);
-    let [billing, shop] = await Promise.all([startBilling(previous, false), startShop(newest)]);
-    await callOrders(shop, refused, "place");
-    // Keys with held calls sleep only if they exceed the budget by themselves.
-    const ballast = kind === "asleep" ? 1_200_000 : 10;
-    await callOrders(shop, refused, "fill", ballast);
-    let fillers = 0;
-    const causeSweep = (): Promise<void> => callOrders(shop, [`filler-${fillers++}`], "fill", 200_000);
-    await eventually("the calls are held", async () => {
-      if (kind === "asleep") await causeSweep();
-      if (!isDeepStrictEqual(lettersIn(shopData), expected)) return false;
-      await shop.kill();
-      if (isDeepStrictEqual(lettersIn(shopData), expected)) return true;
-      // The kill has met a retry.
-      shop = await startShop(newest);
-      return false;
-    });
-
-    shop = await startShop(previous);
-    const { stdout } = await previous.start("dead", "ls", shopData, "--json").ended;
-    assert.equal(JSON.parse(stdout).length, refused.length);
-    // The release stores half of the keys anew, and must keep what it does not know of them.
-    await callOrders(shop, refused.slice(2), "fill", ballast + 1);
-    await eventually("the keys are as they were", async () => {
-      if (kind === "asleep") await causeSweep();
-      return isDeepStrictEqual(lettersIn(shopData), expected);
-    });
-    await Promise.all([shop.process.kill("SIGTERM"), billing.kill()]);
-
-    [billing, shop] = await Promise.all([startBilling(previous, true), startShop(newest)]);
+for (const [name, kind] of [
+  ["refused-calls", "call"],
+  ["refused-calls-asleep", "asleep"],
+] as const)
+  test(`held calls of ${kind === "call" ? "awake" : "sleeping"} keys go on after 0.7.0 has stored half of them anew`, async () => {
+    const { shopData, startBilling, startShop } = await twoTeams(olderData(name, "0.9.0-then-0.7.0"));
+    assert.deepEqual(
+      lettersIn(shopData),
+      refused.map(() => kind),
+    );
+    const build = new Installation("newest", "0.1.0");
+    Object.assign(build.env, clockOfOlderData());
+    const [billing, shop] = await Promise.all([startBilling(build, true), startShop(build)]);
     await untilDone(shop, refused);
     assert.deepEqual(await workOf(billing), refused);
     await untilHeld(shopData, 0);

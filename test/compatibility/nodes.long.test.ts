@@ -13,21 +13,17 @@ import { MaceKenError, ref, Service, type Messages } from "#maceken/index.js";
 import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { plantAddition } from "../lib/addition.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { type Release, releases } from "../fixtures/releases.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { generator } from "../lib/random.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { seed } from "../lib/seed.ts";
-import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { appOf } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
 
-const [first] = releases();
-const newest = new Installation("newest", first.version);
-const older = releases().map((release) => ({ release, installed: new Installation(release, first.version) }));
+const newest = new Installation("newest", "0.1.0");
+const older = runnableReleases().map((release) => ({ release, installed: new Installation(release, "0.1.0") }));
 const data = scratchDirectory("nodes");
-
-/** Before 0.3.0, an error's code alone decides `certainlyDidNotRun`, even if the handler has failed after an await. */
-const judgesByCode = ({ version }: Release): boolean => version === "0.1.0" || version === "0.2.0";
 
 const sides = ["left", "right"] as const;
 type Side = (typeof sides)[number];
@@ -43,14 +39,7 @@ test("numbers sent both ways arrive once and in order, while either end is kille
     const other = otherOf(side);
     const [own, theirs] = side === "left" ? [ports[0], ports[1]] : [ports[1], ports[0]];
     const options = ["--listen", `127.0.0.1:${own}`, "--peer", `${other}=127.0.0.1:${theirs}`];
-    try {
-      nodes[side] = await build.node("line.ts", side, join(data, side), ...options);
-    } catch (error) {
-      // Taking a release back may be refused, by name, once something is stored that it cannot read; never fail otherwise.
-      if (build === newest || !String(error).includes('"MK_DIRECTORY_FORMAT"')) throw error;
-      t.diagnostic(`the release refuses what a later build has stored for ${side}`);
-      await start(side, newest);
-    }
+    nodes[side] = await build.node("line.ts", side, join(data, side), ...options);
   };
   const kill = async (side: Side): Promise<void> => {
     await nodes[side]!.kill();
@@ -99,7 +88,7 @@ class Teller extends Service {
   }
 }
 
-test("errors with codes that a release does not know reach its callers, and so do messages that carry one; frames only if it skips those that it does not know", async (t) => {
+test("errors with codes that a release does not know reach its callers, and so do messages that carry one, and it skips frames that it does not know", async (t) => {
   const addition = plantAddition();
   t.after(addition.remove);
   // Messages of a traced program wait until the peer has shown whether it can be told their trace.
@@ -126,13 +115,15 @@ test("errors with codes that a release does not know reach its callers, and so d
     const peers = { older: `127.0.0.1:${port}` };
     const { node: newer } = await started(appOf({ teller: Teller }), { name: "newer", peers });
     for (const [i, each] of expected.entries()) {
-      const certainlyDidNotRun = each.certainlyDidNotRun && judgesByCode(release);
-      assert.deepEqual((await caller.post("caller/ask", [`MK_NEWER_${i}`])).body, { ...each, certainlyDidNotRun });
+      assert.deepEqual((await caller.post("caller/ask", [`MK_NEWER_${i}`])).body, {
+        ...each,
+        certainlyDidNotRun: false,
+      });
     }
     await newer.client("teller").tell("MK_NEWER_0");
     await eventually("the message", async () => (await caller.post("caller/said", [])).body.length > 0);
     assert.deepEqual((await caller.post("caller/said", [])).body, ["MK_HANDLER_FAILED: MK_NEWER_0: what happened"]);
-    assert.equal(addition.sentTo.size, release.version === first.version ? 0 : 1, release.version);
+    assert.equal(addition.sentTo.size, 1, release.version);
     await caller.kill();
   }
 });
@@ -156,11 +147,11 @@ export class Till extends Service {
     }
   }
 }
-export default app({ version: 1 }).service("till", () => new Till());
+export default app({ version: 1, defaults: "0.9" }).service("till", () => new Till());
 `;
 
 for (const { release, installed } of older)
-  test(`a node of ${release.version} is told of a failed call what it always was; the newest build doubts what that one does not say`, async () => {
+  test(`a node of ${release.version} and the newest build tell each other whether a failed call has run`, async () => {
     const [port] = (await freePorts(1)) as [number];
     for (const { directory } of [installed, newest]) writeFileSync(join(directory, "till.ts"), till);
     const [old, young] = [`old-${release.version}`, `new-${release.version}`];
@@ -170,7 +161,7 @@ for (const { release, installed } of older)
     const told = async (node: RunningNode, ...asked: [node: string, method: string]) =>
       (await node.post("till/ask", asked)).body;
     const failed = ["MK_HANDLER_FAILED", "Error: a bug", null];
-    assert.deepEqual(await told(before, young, "pay"), [...failed, judgesByCode(release)]);
+    assert.deepEqual(await told(before, young, "pay"), [...failed, false]);
     assert.deepEqual(await told(now, old, "pay"), [...failed, false]);
     assert.deepEqual(await told(now, young, "pay"), [...failed, false]);
     for (const [node, other] of [

@@ -6,24 +6,20 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { about, Adders, countersApp, keysOf } from "../cli/run-parts.ts";
-import { releases } from "../fixtures/releases.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
+import { eventually, forRelease, Installation, type RunningNode } from "../lib/installation.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { newestDefaults } from "../lib/defaults.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const newest = new Installation("newest", "0.1.0");
 const data = scratchDirectory("parts-deployments");
 const keys = keysOf(4);
-/** A part of 0.3.0 refuses the requests that it has not forwarded yet when it ends. The newest build has another remedy. */
-const refusalOfUnsent = /503 .*the node is stopping.*such as a full disk/;
 
 const urlOf = ({ ready }: RunningNode): string => `http://127.0.0.1:${(ready["http"] as { port: number }).port}`;
 
 function start(installation: Installation, version: number, folder: string | undefined, ...more: string[]) {
-  // The oldest of these releases have no `defaults`.
-  const program = countersApp(version).replace(`, defaults: "${newestDefaults}"`, "");
+  const program = forRelease(countersApp(version));
   writeFiles(installation.directory, { "counters.ts": program });
   return installation.node("counters.ts", "counters", folder, "--parts", "4", ...more);
 }
@@ -45,7 +41,7 @@ async function addOne(node: RunningNode, key: string): Promise<unknown> {
   return body;
 }
 
-for (const release of releases().filter(({ hasParts }) => hasParts)) {
+for (const release of runnableReleases()) {
   const older = new Installation(release, "0.1.0");
 
   test(`with a directory, from ${release.version} and back to it`, async () => {
@@ -63,7 +59,7 @@ for (const release of releases().filter(({ hasParts }) => hasParts)) {
       await runs(urlOf(next), version);
       last = next;
     }
-    await adders.check(release.version === "0.3.0" ? refusalOfUnsent : undefined);
+    await adders.check();
     await last.process.kill("SIGTERM");
   });
 

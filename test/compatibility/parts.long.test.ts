@@ -1,5 +1,5 @@
 /**
- * Goal: to a node of each release, a node in parts is one peer with one key and address, and a release without parts refuses their data. Method: real
+ * Goal: to a node of each release, a node in parts is one peer with one key and address, and parts of both versions make one node. Method: real
  * processes, SIGKILL, and numbers that each end checks.
  */
 import assert from "node:assert/strict";
@@ -7,22 +7,22 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { partOf } from "maceken";
-import { releases, unpackData } from "../fixtures/releases.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const newest = new Installation("newest", "0.1.0");
 writeFiles(newest.directory, {
   "lines.ts": `import { app } from "maceken";
 import { Line } from "./line.ts";
-export default app({ version: 1 }).keyed(() => new Line());
+export default app({ version: 1 }).keyed("lines/:id", Line, { wasUnnamed: true }).http({ exactPaths: false });
 `,
 });
 const data = scratchDirectory("parts");
 
-for (const release of releases()) {
+for (const release of runnableReleases()) {
   const older = new Installation(release, "0.1.0");
 
   test(`${release.version} exchanges numbers with a key in another part than the first, while both parts are killed`, async () => {
@@ -72,37 +72,24 @@ for (const release of releases()) {
     await Promise.all([old.kill(), lines.process.kill("SIGTERM")]);
   });
 
-  if (release.hasParts) {
-    test(`a part of ${release.version} talks with a new one, which misses it only while it hangs`, async () => {
-      const program = `import { app, startNode } from "maceken";
+  test(`a part of ${release.version} talks with a new one, which misses it only while it hangs`, async () => {
+    const program = `import { app, startNode } from "maceken";
 import { Line } from "./line.ts";
 const [part, data] = process.argv.slice(2);
-const node = await startNode({ app: app({ version: 1 }).keyed(() => new Line()), name: "lines", part, data, slowTurnMs: 0 });
-for (const key of ["ann", "eve"]) await node.client(key).state();
+const node = await startNode({ app: app({ version: 1, defaults: "0.9" }).keyed("lines/:id", Line), name: "lines", part, data, slowTurnMs: 0 });
+for (const key of ["ann", "eve"]) await node.client("lines")(key).state();
 setTimeout(() => console.log("idle for long enough"), 6_000);
 `;
-      assert.notEqual(partOf("ann", 2), partOf("eve", 2));
-      const [own, other] = [newest, older].map((installation, index) => {
-        writeFiles(installation.directory, { "part.mjs": program });
-        const folder = join(data, `${release.version}-mixed`);
-        return installation.start("--import", "maceken/register", "part.mjs", `${index}/2`, folder);
-      });
-      await Promise.all([own!.until(/idle/), other!.until(/idle/)]);
-      assert.doesNotMatch(own!.stderr + other!.stderr, /hangs|MK_/);
-      other!.child.kill("SIGSTOP");
-      await own!.until(/part 1 of lines hangs/, "stderr");
-      await Promise.all([own!.kill("SIGKILL"), other!.kill("SIGKILL")]);
+    assert.notEqual(partOf("ann", 2), partOf("eve", 2));
+    const [own, other] = [newest, older].map((installation, index) => {
+      writeFiles(installation.directory, { "part.mjs": program });
+      const folder = join(data, `${release.version}-mixed`);
+      return installation.start("--import", "maceken/register", "part.mjs", `${index}/2`, folder);
     });
-    continue;
-  }
-  test(`${release.version} refuses the data of a node in parts`, async () => {
-    const kept = releases().find(({ hasParts }) => hasParts)!;
-    const copy = unpackData(kept.path("parts"), join(data, `${release.version}-boxes`));
-    for (const [folder, name, code] of [
-      [".", "boxes", "MK_DIRECTORY_FOREIGN"],
-      ["part-0", "boxes", "MK_DIRECTORY_FORMAT"],
-      ["part-1", "boxes.1", "MK_DIRECTORY_FORMAT"],
-    ] as const)
-      assert.match((await older.run("line.ts", name, join(copy, folder)).ended).stderr, new RegExp(code));
+    await Promise.all([own!.until(/idle/), other!.until(/idle/)]);
+    assert.doesNotMatch(own!.stderr + other!.stderr, /hangs|MK_/);
+    other!.child.kill("SIGSTOP");
+    await own!.until(/part 1 of lines hangs/, "stderr");
+    await Promise.all([own!.kill("SIGKILL"), other!.kill("SIGKILL")]);
   });
 }

@@ -1,7 +1,7 @@
 /**
- * Goal: programs written for the first release do the same with the newest build, on the data that they have already. Method: the same requests to the same two
- * nodes, once run by each release, and once by the newest build after the release's nodes were killed with much of everything pending; answers are compared,
- * words of errors apart.
+ * Goal: programs written for the first release do the same with the newest build, on the data that they have already. Method: the kept
+ * data of its two nodes, which were killed with much of everything pending, and the answers that they gave to a customer. Answers are
+ * compared, words of errors apart.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -9,17 +9,13 @@ import { test } from "node:test";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
-import { firstScript } from "../lib/services.ts";
-import { olderServicesModule, withoutSlowTurns } from "../lib/harness.ts";
-import { releases, releasesToRun } from "../fixtures/releases.ts";
+import { withoutSlowTurns } from "../lib/harness.ts";
+import { clockOfOlderData, olderData, recordedAnswers } from "../fixtures/older-data.ts";
 import { eventually, Installation, type HttpAnswer, type RunningNode } from "../lib/installation.ts";
 
-const [first] = releases();
-const newest = new Installation("newest", first.version);
-const older = releasesToRun(first.version).map((release) => ({
-  release,
-  installed: new Installation(release, first.version),
-}));
+const newest = new Installation("newest", "0.1.0");
+Object.assign(newest.env, clockOfOlderData());
+const recorded = recordedAnswers("program-0.1.0");
 
 /** What anybody asks of the two services. `who`: a customer nobody has seen before. */
 async function customer(shop: RunningNode, bank: RunningNode, who: string): Promise<unknown[]> {
@@ -65,129 +61,98 @@ async function customer(shop: RunningNode, bank: RunningNode, who: string): Prom
   return answers;
 }
 
-for (const { release, installed } of older)
-  test(`two nodes of ${release.version} go on as nodes of the newest build, and answer as before`, async (t) => {
-    const data = scratchDirectory("program");
-    const [shopPort, bankPort] = (await freePorts(2)) as [number, number];
-    const others = "--accept listed --audit rolling --outbox-quota 64 --max-message 8 --max-turn-ms 20000";
-    const start = (build: Installation, name: string, own: number, peer: string): Promise<RunningNode> =>
-      build.node(
-        `${name}.ts`,
-        name,
-        join(data, name),
-        ...`--listen 127.0.0.1:${own} --peer ${peer} ${others}`.split(" "),
-      );
-    const both = (build: Installation): Promise<[RunningNode, RunningNode]> =>
-      Promise.all([
-        start(build, "shop", shopPort, `bank=127.0.0.1:${bankPort}`),
-        start(build, "bank", bankPort, `shop=127.0.0.1:${shopPort}`),
-      ]);
+test("two nodes of 0.1.0 go on as nodes of the newest build, and answer as before", async (t) => {
+  const data = olderData("program-0.1.0", "0.1.0");
+  const [shopPort, bankPort] = (await freePorts(2)) as [number, number];
+  const others = "--accept listed --audit rolling --outbox-quota 64 --max-message 8 --max-turn-ms 20000";
+  const start = (name: string, own: number, peer: string): Promise<RunningNode> =>
+    newest.node(
+      `${name}.ts`,
+      name,
+      join(data, name),
+      ...`--listen 127.0.0.1:${own} --peer ${peer} ${others}`.split(" "),
+    );
+  const [shop, bank] = await Promise.all([
+    start("shop", shopPort, `bank=127.0.0.1:${bankPort}`),
+    start("bank", bankPort, `shop=127.0.0.1:${shopPort}`),
+  ]);
+  const key = { "idempotency-key": "a late order" };
 
-    let [shop, bank] = await both(installed);
-    const before = await customer(shop, bank, "ann");
-    assert.deepEqual(before.slice(0, 3), [
-      [200, null],
-      [200, "30 left to WHO"],
-      [200, "30 left to WHO"],
-    ]);
+  await t.test("the ready line has a later turn, and all the fields that it had", async () => {
+    assert.ok(bank.ready.turn > recorded.turn);
+    assert.deepEqual(
+      recorded.readyFields.filter((field: string) => !(field in bank.ready)),
+      [],
+    );
+  });
 
-    // While the bank is away.
-    await bank.post("bank/open", ["late", 9]);
-    const readyBefore = bank.ready;
-    await bank.kill();
-    const key = { "idempotency-key": "a late order" };
-    const lost = [
-      shop.post("shop/buy", ["late", 4], key),
-      shop.post("shop/queue", ["late"], { "idempotency-key": "a late visitor" }),
-    ];
-    for (const each of lost) each.catch(() => {});
-    await shop.post("shop/ask", ["late"]);
-    await eventually("calls that wait", async () => (await shop.post("shop/look", ["late"])).status === 200);
-    await shop.kill();
+  await t.test("a call and a continuation that waited for the bank go on", async () => {
+    assert.deepEqual(await shop.post("shop/buy", ["late", 4], key), { status: 200, body: "5 left to late" });
+    await eventually("a continuation", async () =>
+      /^has [59]$/.test((await shop.post("shop/look", ["late"])).body.answer),
+    );
+  });
 
-    [shop, bank] = await both(newest);
+  await t.test("a deferred request runs when its guard lets it", async () => {
+    const visitor = shop.post("shop/queue", ["late"], { "idempotency-key": "a late visitor" });
+    await shop.post("shop/open", [true]);
+    assert.deepEqual(await visitor, { status: 200, body: "late was let in" });
+    await shop.post("shop/open", [false]);
+  });
 
-    await t.test("the ready line has a later turn, and all the fields that it had", async () => {
-      assert.ok(bank.ready.turn > readyBefore.turn);
-      assert.deepEqual(
-        Object.keys(readyBefore).filter((field) => !(field in bank.ready)),
-        [],
-      );
-    });
+  await t.test("a deferred reply is resolved", async () => {
+    const promised = shop.post("shop/promise", ["late"], { "idempotency-key": "a late promise" });
+    await shop.post("shop/keep", ["late"]);
+    assert.deepEqual(await promised, { status: 200, body: "kept for late" });
+  });
 
-    await t.test("a call and a continuation that waited for the bank go on", async () => {
-      assert.deepEqual(await shop.post("shop/buy", ["late", 4], key), { status: 200, body: "5 left to late" });
-      await eventually("a continuation", async () =>
-        /^has [59]$/.test((await shop.post("shop/look", ["late"])).body.answer),
-      );
-    });
-
-    await t.test("a deferred request runs when its guard lets it", async () => {
-      const visitor = shop.post("shop/queue", ["late"], { "idempotency-key": "a late visitor" });
-      await shop.post("shop/open", [true]);
-      assert.deepEqual(await visitor, { status: 200, body: "late was let in" });
-      await shop.post("shop/open", [false]);
-    });
-
-    await t.test("state and kept answers are as they were", async () => {
-      assert.deepEqual(await bank.post("bank/balance", ["ann"]), { status: 200, body: 30 });
-      assert.deepEqual(await shop.post("shop/buy", ["ann", 20], { "idempotency-key": "key of ann" }), {
-        status: 200,
-        body: "30 left to ann",
-      });
-    });
-
-    await t.test("a new customer gets the same answers", async () => {
-      assert.deepEqual(await customer(shop, bank, "bob"), before);
+  await t.test("state and kept answers are as they were", async () => {
+    assert.deepEqual(await bank.post("bank/balance", ["ann"]), { status: 200, body: 30 });
+    assert.deepEqual(await shop.post("shop/buy", ["ann", 20], { "idempotency-key": "key of ann" }), {
+      status: 200,
+      body: "30 left to ann",
     });
   });
 
+  await t.test("a new customer gets the same answers", async () => {
+    assert.deepEqual(await customer(shop, bank, "bob"), recorded.customer);
+  });
+});
+
 test("a program that runs a node of its own says the same", async () => {
-  const said = await Promise.all(
-    [...older.map(({ installed }) => installed), newest].map(async (build) => {
-      const program = build.start("--import", "maceken/register", "own.ts", join(build.directory, "data/own"));
-      const ended = await program.ended;
-      return { ...ended, stderr: withoutSlowTurns(ended.stderr) };
-    }),
-  );
-  assert.equal(said[0]!.stderr, "");
-  assert.match(said[0]!.stdout, /^\["own",43,"127\.0\.0\.1",true,7,3,"insufficient funds",/);
-  for (const each of said) assert.deepEqual(each, said[0]);
+  const { stdout, stderr } = await newest.start("--import", "maceken/register", "own.ts", scratchDirectory("own"))
+    .ended;
+  assert.equal(withoutSlowTurns(stderr), "");
+  assert.deepEqual(JSON.parse(stdout), recorded.own);
 });
 
-test("releases start on data that name constants of the program, and read at least their content", async () => {
-  const data = scratchDirectory("constants");
-  const look = async (build: Installation, { fill = false } = {}): Promise<unknown> => {
-    writeFiles(build.directory, { "services.ts": olderServicesModule, "desk.ts": desk });
-    const node = await build.node("desk.ts", "desk", data);
-    const { body } = await node.post("desk/run", [firstScript, fill]);
-    await node.kill();
-    return body;
-  };
-  assert.deepEqual(await look(newest, { fill: true }), ["open", true, [1], true]);
-  for (const { release, installed } of older.toReversed()) {
-    const knowsConstants = release !== older[0]!.release;
-    assert.deepEqual(await look(installed), ["open", knowsConstants, [1], knowsConstants], release.version);
-  }
-  assert.deepEqual(
-    await look(newest),
-    ["open", false, [1], true],
-    "the first release has stored a copy of Status.Open",
-  );
-});
-
-/** Its only script looks at the stored constants; with `fill`, it stores them first. */
-const desk = `import { appOf, script, Scripted } from "./services.ts";
+/** The kept data have `Status.Open` and `limits` in `kept`. */
+const desk = `import { app, Service } from "maceken";
 class Status {
   static readonly Open = new Status("open");
   readonly label: string;
   constructor(label: string) { this.label = label; }
 }
 const limits = Object.freeze([Object.freeze({ max: 1 })]);
-script((self, fill) => {
-  if (fill) self.kept = { status: Status.Open, limits };
-  const { kept } = self;
-  return [kept.status.label, kept.status === Status.Open, kept.limits.map(({ max }) => max), kept.limits === limits];
-});
-export default appOf({ desk: Scripted });
+export class Desk extends Service {
+  static readonly messages = { look: true };
+  kept;
+  look() {
+    const { kept } = this;
+    return [kept.status.label, kept.status === Status.Open, kept.limits.map(({ max }) => max), kept.limits === limits];
+  }
+}
+export default app({ version: 1 }).service("desk", () => new Desk());
 `;
+
+// The first release stores a copy of Status.Open.
+for (const [writer, isSame] of [
+  ["0.2.0", true],
+  ["0.2.0-then-0.1.0", false],
+] as const)
+  test(`the constants of the program in data of ${writer} keep at least their content`, async () => {
+    writeFiles(newest.directory, { "desk.ts": desk });
+    const node = await newest.node("desk.ts", "desk", olderData("constants", writer));
+    assert.deepEqual((await node.post("desk/look", [])).body, ["open", isSame, [1], true]);
+    await node.kill();
+  });

@@ -1,7 +1,7 @@
 /**
  * Goal: programs written for 0.3.0 do the same with the newest build, on the data that they have already. Method: as program-0.1.0.long.test.ts, with what
- * 0.3.0 has added: parts, named services beside keyed ones, live pages, OpenAPI, `find` and paused effects. Parts, pages and commands of one version
- * also meet nodes of the other.
+ * 0.3.0 has added: parts, named services beside keyed ones, live pages, OpenAPI, `find` and paused effects. Parts, pages and commands of the releases
+ * that have a package also meet nodes of the newest build, and the other way round.
  */
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
@@ -11,15 +11,16 @@ import { partOf } from "maceken";
 import { browserClient } from "#maceken/browser/browser.js";
 import { listened, shows } from "../browser/live-harness.ts";
 import { withoutSlowTurns } from "../lib/harness.ts";
-import { releasesToRun } from "../fixtures/releases.ts";
+import { olderData } from "../fixtures/older-data.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
+import { eventually, type HttpAnswer, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, type HttpAnswer, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.3.0";
 const newest = new Installation("newest", version);
-const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
+const older = runnableReleases().map((release) => ({ release, installed: new Installation(release, version) }));
 const data = scratchDirectory("program");
 const token = "a-token-that-nobody-guesses";
 for (const build of [newest, ...older.map(({ installed }) => installed)]) build.env["MACEKEN_ADMIN_TOKEN"] = token;
@@ -94,6 +95,29 @@ function giveGifts(node: RunningNode, name: string): () => Promise<void> {
   };
 }
 
+const [unpaid, unconfirmed] = [keyIn(1, "unpaid"), keyIn(1, "unconfirmed")];
+const order = (node: RunningNode, key: string) => ask(node, `${key}/order`, [], `order of ${key}`);
+
+/** One order waits for its payment, and one for a paused effect in the other part. That stays paused until it is resumed. */
+async function finishOrders(node: RunningNode, place: string): Promise<void> {
+  const [effect, ...others] = await command(newest, "effects", "ls", place);
+  assert.match(JSON.stringify(effect), /paused/);
+  assert.deepEqual(others, []);
+  await command(newest, "effects", "resume", place, "mail");
+  assert.equal((await order(node, unconfirmed)).body, `paid by cash, mail to ${unconfirmed}`);
+  assert.deepEqual((await ask(node, `${unpaid}/items`, [])).body, ["marmalade"]);
+  assert.equal((await ask(node, `${unpaid}/pay`, ["card"])).body, true);
+  assert.equal((await order(node, unpaid)).body, `paid by card, mail to ${unpaid}`);
+  assert.deepEqual(await customers(node, "bob"), answersToCustomers);
+}
+
+test("the kept node of 0.3.0 in parts goes on as one of the newest build, and answers as before", async () => {
+  const place = olderData("program-0.3.0", version);
+  const node = await newest.node("shop.ts", "shop", place, "--parts", "2", "--keep-answers", "36500 d");
+  await finishOrders(node, place);
+  await node.process.kill("SIGTERM");
+});
+
 for (const { release, installed } of older) {
   const folder = (name: string): string => join(data, `${release.version}-${name}`);
 
@@ -112,8 +136,6 @@ for (const { release, installed } of older) {
     const document = await openApi(old);
 
     // Left to do: an order that waits for its payment, and one that waits for a paused effect in the other part.
-    const [unpaid, unconfirmed] = [keyIn(1, "unpaid"), keyIn(1, "unconfirmed")];
-    const order = (node: RunningNode, key: string) => ask(node, `${key}/order`, [], `order of ${key}`);
     await command(installed, "effects", "pause", place, "mail");
     await ask(old, `${unpaid}/add`, ["marmalade"]);
     for (const key of [unpaid, unconfirmed]) order(old, key).catch(() => {});
@@ -129,22 +151,10 @@ for (const { release, installed } of older) {
         assert.match(JSON.stringify(await find(build, node)), new RegExp(unpaid));
     });
 
-    await t.test("the effect stays paused until it is resumed, and the calls that waited go on", async () => {
-      const [effect, ...others] = await command(newest, "effects", "ls", place);
-      assert.match(JSON.stringify(effect), /paused/);
-      assert.deepEqual(others, []);
-      await command(newest, "effects", "resume", place, "mail");
-      assert.equal((await order(node, unconfirmed)).body, `paid by cash, mail to ${unconfirmed}`);
-      assert.equal((await ask(node, `${unpaid}/pay`, ["card"])).body, true);
-      assert.equal((await order(node, unpaid)).body, `paid by card, mail to ${unpaid}`);
-    });
-
-    await t.test("new customers get the same answers", async () => {
-      assert.deepEqual(await customers(node, "bob"), answersToCustomers);
-    });
+    await t.test("the work goes on, and new customers get the same answers", () => finishOrders(node, place));
 
     await t.test("the OpenAPI document has the same operations and schemas", async () => {
-      assert.ok("/{key}/add" in document.paths && "/orders/list" in document.paths);
+      assert.ok(Object.keys(document.paths).some((path) => path.endsWith("}/add")) && "/orders/list" in document.paths);
       const withoutWords = (name: string, value: unknown) =>
         typeof value === "string" && ["description", "summary"].includes(name) ? undefined : value;
       const { paths, components } = JSON.parse(JSON.stringify(document, withoutWords));
@@ -161,7 +171,7 @@ for (const { release, installed } of older) {
     const stop = giveGifts(first, "moved");
     const second = await start(newest, "--take-over");
     assert.equal((await first.process.ended).code, 0);
-    const third = await start(installed, "--take-over", "--take-back");
+    const third = await start(installed, "--take-over");
     assert.equal((await second.process.ended).code, 0);
     await stop();
     await third.process.kill("SIGTERM");

@@ -1,7 +1,7 @@
 /**
  * Goal: programs written for 0.4.0 do the same with the newest build, on the data that they have already. Method: as program-0.1.0.long.test.ts,
  * with what 0.4.0 has added: kinds, lists, sleeping keys and effects that yield. The data that each release has left with such work under way
- * (test/fixtures/make-keys.ts) are continued by the newest build. Those of the newest build hold a write buffer, so 0.4.0 must refuse them.
+ * (test/fixtures/make-keys.ts) are continued by the newest build. The last release continues those of the newest build.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import {
   startLibrary,
   waitingCalls,
 } from "../fixtures/library-at-work.ts";
-import { releasesSince, unpackData } from "../fixtures/releases.ts";
+import { lastRelease, releasesSince, unpackData } from "../fixtures/releases.ts";
 import { Installation } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
@@ -73,10 +73,8 @@ for (const release of releasesSince(version)) {
     });
 }
 
-test(`${version} refuses the data once the newest build has written to a sleeping key, and leaves them whole`, async () => {
+test("the last release finishes the work that the newest build has left", async () => {
   const data = join(root, "back");
   await leaveLibraryAtWork(newest, data, 1);
-  const release = new Installation(releasesSince(version)[0]!, version);
-  await assert.rejects(startLibrary(release, data, 1), /MK_DIRECTORY_FORMAT.*records of format 6/);
-  await finishWork(newest, data, 1);
+  await finishWork(new Installation(lastRelease(), version), data, 1);
 });

@@ -1,14 +1,14 @@
 /**
- * Goal: a rate with fewer starts than parts holds while the parts of 0.6.0 are replaced one by one, and lone calls are prompt afterwards.
+ * Goal: a rate with fewer starts than parts holds while the parts of the last release are replaced one by one, and lone calls are prompt afterwards.
  * Method: real processes, which print the time of each start.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { assertRate } from "../effects/rate-judge.ts";
-import { releasesSince } from "../fixtures/releases.ts";
-import { writeFiles } from "../lib/consumer-project.ts";
+import { lastRelease } from "../fixtures/releases.ts";
 import { Installation } from "../lib/installation.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("rates");
@@ -22,7 +22,7 @@ export class Desk extends Service {
   queue() { for (let page = 0; page < 500; page++) void this.turn.outside("print"); }
   async order() { await this.turn.outside("order"); }
 }
-export default app({ version: 1 }).keyed(() => new Desk()).outside({ print, order });
+export default app({ version: 1, defaults: "0.9" }).keyed("desks/:id", Desk).outside({ print, order });
 `;
 
 const part = `
@@ -31,7 +31,7 @@ import app from "./office.ts";
 const [index, data, orders] = process.argv.slice(2);
 const node = await startNode({ app, name: "office", part: index + "/4", data });
 const keys = Array.from({ length: 99 }, (_, id) => "d" + id);
-const deskIn = (part) => node.client(keys.find((key) => partOf(key, 4) === part));
+const deskIn = (part) => node.client("desks")(keys.find((key) => partOf(key, 4) === part));
 await deskIn(Number(index)).queue();
 if (orders !== undefined) {
   for (const part of [0, 1, 1]) await deskIn(part).order();
@@ -39,8 +39,8 @@ if (orders !== undefined) {
 }
 `;
 
-test("a rate holds through a rolling deployment from 0.6.0, and a kill of the granting part", async () => {
-  const old = new Installation(releasesSince("0.6.0")[0]!, "0.5.0");
+test("a rate holds through a rolling deployment from the last release, and a kill of the granting part", async () => {
+  const old = new Installation(lastRelease(), "0.5.0");
   const newest = new Installation("newest", "0.5.0");
   for (const { directory } of [old, newest]) writeFiles(directory, { "office.ts": office, "part.mjs": part });
   const start = (build: Installation, index: number, ...rest: string[]) =>

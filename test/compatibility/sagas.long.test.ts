@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { releases, releasesToRun } from "../fixtures/releases.ts";
-import { freePorts } from "../lib/free-ports.ts";
+import { runnableReleases } from "../fixtures/releases.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
+import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const program = `
@@ -51,14 +51,13 @@ export class Shop extends Service {
     }
   }
 }
-export default app({ version: 1 })
+export default app({ version: 1, defaults: "0.9" })
   .service("bank", () => new Bank())
   .service("sagas", () => new Sagas())
   .service("shop", ({ sagas }) => new Shop(sagas));
 `;
 
-const [first] = releases();
-const newest = new Installation("newest", first.version);
+const newest = new Installation("newest", "0.1.0");
 const data = scratchDirectory("sagas");
 
 /** The saga's outcome, and the number of refunds that it has caused. */
@@ -67,8 +66,8 @@ async function buy(shop: RunningNode, bank: RunningNode, bankName: string, metho
   return [body, (await bank.post("bank/takeRefunds", [])).body];
 }
 
-for (const release of releasesToRun(first.version)) {
-  const installed = new Installation(release, first.version);
+for (const release of runnableReleases()) {
+  const installed = new Installation(release, "0.1.0");
 
   test(`sagas between ${release.version} and the newest build`, async () => {
     const [port] = (await freePorts(1)) as [number];
@@ -79,9 +78,7 @@ for (const release of releasesToRun(first.version)) {
     const young = await newest.node("shop.ts", "new", newData, "--peer", `old=127.0.0.1:${port}`);
     assert.deepEqual(await buy(young, old, "old", "works"), ["bought", 0]);
     assert.deepEqual(await buy(old, young, "new", "works"), ["bought", 0]);
-    // A release before 0.4.0 does not say what a failed step has left.
-    const refunds = release.isBefore("0.4.0") ? 1 : 0;
-    assert.deepEqual(await buy(young, old, "old", "throws"), ["MK_PARKED", refunds]);
+    assert.deepEqual(await buy(young, old, "old", "throws"), ["MK_PARKED", 0]);
     assert.deepEqual(await buy(young, old, "old", "changesAndThrows"), ["MK_HANDLER_FAILED", 1]);
 
     assert.deepEqual(await buy(young, young, "new", "throws"), ["MK_PARKED", 0]);

@@ -1,16 +1,15 @@
-/** Goal: 0.7.0 finds what it always has, in rows whose words were folded under "0.8". Method: real processes. */
+/**
+ * Goal: the first search is right in rows whose words 0.7.0 has folded by its rules, also after 0.8.0 had folded them. Method: kept
+ * data with 1,200 cards, of which one says "O'Brien".
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { releasesSince } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { test } from "node:test";
+import { olderData, writersOf } from "../fixtures/older-data.ts";
 import { Installation } from "../lib/installation.ts";
 
-const root = temporaryDirectory("words");
-after(() => removeDirectory(root));
-
-const program = (defaults: string): string => `
+const program = `
 import { app, direct, list, select, Service } from "maceken";
 export class Card extends Service {
   static readonly messages = { set: { creates: true } };
@@ -27,18 +26,14 @@ export class Deck extends Service {
   }
   find() { return ["brien", "obrien", "smith"].map((search) => select(Card.lists.all(), { search }).count()); }
 }
-export default app({ version: 1, defaults: "${defaults}" }).keyed("decks/:deck", Deck).keyed("decks/:deck/cards/:id", Card);
+export default app({ version: 1 }).keyed("decks/:deck", Deck).keyed("decks/:deck/cards/:id", Card);
 `;
 
-for (const release of releasesSince("0.7.0").slice(0, 1))
-  test(`the first search is right when ${release.version} and "0.8" take turns`, async () => {
-    const old = new Installation(release, "0.7.0");
+for (const writer of writersOf("search-words"))
+  test(`the first search is right in data of ${writer}`, async () => {
     const newest = new Installation("newest", "0.7.0");
-    for (const [at, build] of [old, newest, old, newest].entries()) {
-      writeFileSync(join(build.directory, "game.ts"), program(build === old ? "0.7" : "0.8"));
-      const node = await build.node("game.ts", "game", join(root, "data"));
-      if (at === 0) for (let from = 0; from < 1_200; from += 100) await node.post("decks/a/fill", [from]);
-      assert.deepEqual((await node.post("decks/a/find", [])).body, [1, Number(build === newest), 1_199]);
-      await node.kill();
-    }
+    writeFileSync(join(newest.directory, "game.ts"), program);
+    const node = await newest.node("game.ts", "game", olderData("search-words", writer));
+    assert.deepEqual((await node.post("decks/a/find", [])).body, [1, 1, 1_199]);
+    await node.kill();
   });

@@ -1,13 +1,14 @@
 /**
- * Goal: what an operator does to a stopped node of a released version is done for that version, which starts next, and for the newest. Method: a node of each
- * release is killed with an effect, calls and dead letters pending; the newest commands change its directory; the release runs on it again, and then the newest.
+ * Goal: what an operator does to a stopped node of a released version is done for the version that starts next. Method: the kept data
+ * of nodes that were killed with effects, calls and dead letters pending. The newest commands change them; the last release or the
+ * newest build runs on them, and then the newest.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { releases } from "../fixtures/releases.ts";
-import { writeFiles } from "../lib/consumer-project.ts";
+import { clockOfOlderData, olderData, writersOf } from "../fixtures/older-data.ts";
+import { lastRelease } from "../fixtures/releases.ts";
 import { eventually, Installation } from "../lib/installation.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 
 const desk = `import { existsSync } from "node:fs";
 import { app, Service, type Messages } from "maceken";
@@ -34,49 +35,38 @@ class Desk extends Service<typeof effects> {
   }
   look() { return [...this.log].sort(); }
 }
-export default app({ version: 1 }).service("desk", () => new Desk()).outside(effects);
+export default app({ version: 1, defaults: "0.9" }).service("desk", () => new Desk()).outside(effects);
 `;
 
 const newest = new Installation("newest", "0.1.0");
-writeFiles(newest.directory, { "desk.ts": desk });
+const released = new Installation(lastRelease(), "0.1.0");
+const clock = clockOfOlderData();
+for (const { directory, env } of [newest, released]) {
+  writeFiles(directory, { "desk.ts": desk, repaired: "" });
+  Object.assign(env, clock);
+}
 
-for (const release of releases())
-  test(`a node of ${release.version} is changed while it is stopped, and goes on with the same version`, async () => {
-    const released = new Installation(release, "0.1.0");
+for (const [writer, next] of [
+  ...writersOf("stopped-node").map((each) => [each, newest] as const),
+  ["0.8.0", released] as const,
+])
+  test(`a node of ${writer} is changed while it is stopped, and goes on with the ${next === newest ? "newest build" : "last release"}`, async () => {
     // The first release does not hold calls that fail.
-    const held = release.version === "0.1.0" ? [] : ["dan is held no longer"];
-    writeFiles(released.directory, { "desk.ts": desk });
-    const data = join(released.directory, "data");
-    const node = await released.node("desk.ts", "desk", data, "--peer", "bank");
-    for (const [method, who] of [
-      ["wait", "ann"],
-      ["wait", "bob"],
-      ["sleep", "cid"],
-    ] as const)
-      void node.post(`desk/${method}`, [who]).catch(() => {});
-    await node.post("desk/swallow", ["apple"]);
-    void node.post("desk/hold", ["dan"], { "idempotency-key": "dan" }).catch(() => {});
+    const held = writer === "0.1.0" ? [] : ["dan is held no longer"];
+    const data = olderData("stopped-node", writer);
     const say = async (...args: string[]): Promise<any> => {
       const { code, stdout, stderr } = await newest.start(...args, "--json").ended;
       assert.equal(code, 0, stderr);
       return JSON.parse(stdout);
     };
-    await eventually("all wait", async () => {
-      const found = (await say("dead", "ls", data)) as unknown[];
-      return found.length === 1 + held.length || found;
-    });
-    await node.kill();
-
     const [first] = (await say("effects", "ls", data)) as { id: number }[];
     await say("effects", "drop", data, String(first!.id));
-    const calls = (await say("frames", "ls", data)) as { id: number; what: string }[];
-    await say("frames", "cancel", data, String(calls.find(({ what }) => what === "desk.sleep")!.id));
-    writeFiles(released.directory, { repaired: "" });
-    writeFiles(newest.directory, { repaired: "" });
+    const calls = (await say("calls", "ls", data)) as { id: number; what: string }[];
+    await say("calls", "cancel", data, String(calls.find(({ what }) => what === "desk.sleep")!.id));
     assert.equal((await say("dead", "retry", data, "--all")).done, 1 + held.length);
 
     const expected = ["ann MK_CANCELLED", "apple", "cid wakes", ...held];
-    const again = await released.node("desk.ts", "desk", data, "--peer", "bank");
+    const again = await next.node("desk.ts", "desk", data, "--peer", "bank");
     await eventually("everything has run", async () => {
       const { body } = await again.post("desk/look", []);
       return body.length === expected.length || body;

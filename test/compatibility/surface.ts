@@ -3,7 +3,7 @@
  * of its types; commands and their options; the fields of `--json`; metrics; error codes. A program that prints the list: the test compares it with
  * those of releases, which test/fixtures/make-release.mjs keeps. Its argument is the folder of a release.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -90,7 +90,7 @@ function membersOf(checker: typescript.TypeChecker, symbol: typescript.Symbol): 
   });
 }
 
-/** `maceken run --peer`, `maceken run --accept any`, `maceken frames ls`. */
+/** `maceken run --peer`, `maceken run --accept any`, `maceken calls ls`. */
 async function commands(): Promise<string[]> {
   const specs = await Promise.all(
     Object.entries(allCommands).map(async ([name, load]) => ({ ...(await load()).command, name })),
@@ -98,9 +98,8 @@ async function commands(): Promise<string[]> {
   return specs.flatMap(({ name, arguments: given, options }) => [
     `maceken ${name}`,
     ...given.flatMap(({ choices = [] }) => choices.map((choice) => `maceken ${name} ${choice}`)),
-    ...Object.entries(options).flatMap(([option, { choices = [], formerly }]) => [
+    ...Object.entries(options).flatMap(([option, { choices = [] }]) => [
       `maceken ${name} --${option}`,
-      ...(formerly === undefined ? [] : [`maceken ${name} --${formerly}`]),
       ...choices.map((choice) => `maceken ${name} --${option} ${choice}`),
     ]),
   ]);
@@ -119,7 +118,7 @@ async function fieldsAtRest(data: string, archive: string): Promise<string[]> {
     ["log", data],
     ["log", data, "--groups"],
     ["dead", "ls", data],
-    ["frames", "ls", data],
+    ["calls", "ls", data],
     ["peers", "ls", data],
     ["explain", "MK_PARKED"],
     ["timers", "ls", data],
@@ -136,8 +135,6 @@ async function fieldsAtRest(data: string, archive: string): Promise<string[]> {
   ];
   const fields: string[] = [];
   for (const [name, ...args] of lines) {
-    // The release whose list is made may not have it.
-    if (allCommands[name] === undefined || (args.includes(archive) && !existsSync(archive))) continue;
     const words = args.filter((word) => !word.startsWith("/"));
     for (const field of fieldsOf(await said(name, ...args, "--json")))
       fields.push(`maceken ${[name, ...words, "--json"].join(" ")}: ${field}`);
@@ -156,8 +153,7 @@ async function running(data: string): Promise<string[]> {
   const status = fieldsOf(await said("status", data, "--json"));
   const rows = `${data}-rows.csv`;
   writeFileSync(rows, "name\nann\n");
-  const imported =
-    allCommands["import"] === undefined ? [] : fieldsOf(await said("import", rows, `${url}/everything/add`, "--json"));
+  const imported = fieldsOf(await said("import", rows, `${url}/everything/add`, "--json"));
   return [
     ...probes,
     ...imported.map((field) => `maceken import --json: ${field}`),
@@ -168,7 +164,6 @@ async function running(data: string): Promise<string[]> {
 
 /** This has to come last, because the command stops the tracking of writes in its process, and no node can run there afterwards. */
 async function fieldsOfExport(data: string): Promise<string[]> {
-  if (allCommands["export"] === undefined) return [];
   const fields = fieldsOf(await said("export", data, `${data}-tables`, "--json"));
   return fields.map((field) => `maceken export --json: ${field}`);
 }

@@ -1,13 +1,14 @@
 /**
- * Goal: calls that a release has suspended go on after harmless edits, and that release can go on with the data afterwards,
- * also if long strings have grown. Method: the release runs a program, the newest build an edited one, and the release again.
+ * Goal: calls that a release has suspended go on after harmless edits, and the last release can go on with the data afterwards, also
+ * if long strings have grown. Method: the kept data of each way to describe awaits. The newest build runs an edited program on them,
+ * and then the last release.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { releasesSince } from "../fixtures/releases.ts";
-import { writeFiles } from "../lib/consumer-project.ts";
+import { olderData, writersOf } from "../fixtures/older-data.ts";
+import { lastRelease } from "../fixtures/releases.ts";
 import { Installation } from "../lib/installation.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 
 const program = (keys: string, charge: string): Record<string, string> => ({
   "org.ts": `import { app, Service } from "maceken";
@@ -24,25 +25,23 @@ class Org extends Service {
   async bill() { await this.wait({ ${keys} }); this.done.push("billed"); }
   ${charge}
 }
-export default app({ version: 1 }).service("org", () => new Org());
+export default app({ version: 1, defaults: "0.9" }).service("org", () => new Org());
 `,
 });
-const before = program(
-  '"late": true, "by": this.text.length',
-  'async charge() { try { await 0; } catch {} await this.gate; this.done.push("charged"); }',
-);
+// The kept data are of `"late": true, "by": this.text.length`, and of
+// `async charge() { try { await 0; } catch {} await this.gate; this.done.push("charged"); }`.
 const after = program(
   "late: true, by: this.text.length",
   'static resume = { "charge#2": "goOn" }; async goOn(_: object, gate: unknown) { await gate; this.done.push("resumed"); }',
 );
 
 const newest = new Installation("newest", "0.1.0");
-writeFiles(newest.directory, after);
+const released = new Installation(lastRelease(), "0.1.0");
+for (const { directory } of [newest, released]) writeFiles(directory, after);
 
-for (const release of releasesSince("0.2.0"))
-  test(`calls that ${release.version} has suspended`, async () => {
-    const released = new Installation(release, "0.1.0");
-    const data = join(released.directory, "org-data");
+for (const writer of writersOf("suspended-calls"))
+  test(`calls that ${writer} has suspended`, async () => {
+    const data = olderData("suspended-calls", writer);
     const run = async (installation: Installation, ...methods: string[]): Promise<unknown> => {
       const node = await installation.node("org.ts", "org", data);
       let answer: unknown;
@@ -50,10 +49,7 @@ for (const release of releasesSince("0.2.0"))
       await node.kill();
       return answer;
     };
-    writeFiles(released.directory, before);
-    await run(released, "start");
     await run(newest, "grow", "grow", "grow");
-    writeFiles(released.directory, after);
     assert.deepEqual(await run(released, "open", "read"), [["billed", "resumed"], 1_012]);
   });
 
@@ -91,16 +87,10 @@ function edited(side: 0 | 1, more = ""): Record<string, string> {
 }
 
 // These are the last releases of the two older descriptions of awaits.
-for (const release of releasesSince("0.3.0").filter(({ version }) => ["0.3.0", "0.5.0"].includes(version)))
-  test(`ordinary commits under calls that ${release.version} has suspended`, async () => {
-    const released = new Installation(release, "0.1.0");
-    const data = join(released.directory, "org-data");
+for (const writer of writersOf("calls-before-edits"))
+  test(`ordinary commits under calls that ${writer} has suspended`, async () => {
+    const data = olderData("calls-before-edits", writer);
     const dryRun = () => newest.start("upgrade", "--dry-run", "--strict", data, "edited.ts").ended;
-    writeFiles(released.directory, edited(0));
-    const first = await released.node("edited.ts", "org", data);
-    await first.post("org/start", []);
-    await first.kill();
-
     writeFiles(newest.directory, edited(1));
     const noted = await dryRun();
     assert.equal(noted.code, 0, noted.stdout + noted.stderr);

@@ -3,18 +3,16 @@
  * whichever release did the take-back. Method: real processes of the packed package.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
+import { olderData, writersOf } from "../fixtures/older-data.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
-import { releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import type { Started } from "../lib/started.ts";
 
 const keys = ["a", "b", "c", "d"];
 
-function install(build: ConstructorParameters<typeof Installation>[0], defaults: TestDefaults): Installation {
+function install(): Installation {
   const source = (version: number, hook: string): string => `import { app, Service } from "maceken";
     class Account extends Service {
       static readonly messages = { use: true };
@@ -24,8 +22,8 @@ function install(build: ConstructorParameters<typeof Installation>[0], defaults:
       grant() { this.credit += 50; }
       ${hook}
     }
-    export default app({ version: ${version}, defaults: ${JSON.stringify(defaults)} }).keyed(() => new Account());`;
-  const installation = new Installation(build, "0.1.0");
+    export default app({ version: ${version} }).keyed("accounts/:id", Account, { wasUnnamed: true }).http({ exactPaths: false });`;
+  const installation = new Installation("newest", "0.1.0");
   writeFiles(installation.directory, {
     "1.ts": source(1, ""),
     "2.ts": source(2, "upgraded() { this.grant(); }"),
@@ -46,7 +44,7 @@ async function assertRefused(started: Started): Promise<string[]> {
   return /--repeat-upgrade \d\S+/.exec(stderr)![0].split(" ");
 }
 
-const newest = install("newest", newestDefaults);
+const newest = install();
 
 for (const parts of [[], ["--parts", "2"]])
   test(`take-overs in a directory ${parts.join(" ")}`, async () => {
@@ -94,24 +92,10 @@ for (const parts of [[], ["--parts", "2"]])
     await next.process.kill("SIGTERM");
   });
 
-const withoutDefaults = install("newest", noDefaults);
-
-for (const release of releasesSince("0.3.0"))
-  test(`a take-back under ${release.version}`, async () => {
-    const released = install(release, noDefaults);
-    const data = join(released.directory, "shop-data");
-    for (const [file, credit] of [
-      ["1.ts", 0],
-      ["2.ts", 50],
-      ["1.ts", 50],
-    ] as const) {
-      const node = await released.node(file, "shop", data, "--take-back");
-      await assertCredit(node, credit);
-      await node.kill();
-    }
-    const warned = await withoutDefaults.start("upgrade", "--dry-run", "--strict", data, "3.ts").ended;
-    assert.match(warned.stdout, /RUNS A SECOND TIME/);
-    assert.equal(warned.code, 0);
+for (const writer of writersOf("take-back"))
+  test(`a take-back under ${writer}`, async () => {
+    const data = olderData("take-back", writer);
+    await assertRefused(newest.start("upgrade", "--dry-run", data, "3.ts"));
     const consent = await assertRefused(newest.run("2.ts", "shop", data));
     const node = await newest.node("2.ts", "shop", data, ...consent);
     await assertCredit(node, 100);

@@ -7,10 +7,10 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { referencePages } from "../../scripts/reference/pages.ts";
-import { releases } from "../fixtures/releases.ts";
+import { lastRelease } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { documents, readDocument } from "../lib/markdown.ts";
-import { olderProgramsPage, withDefaultsTable } from "../../scripts/reference/defaults-table.ts";
+import { promisedOf } from "../compatibility/removed-surface.ts";
 
 const pages = await referencePages();
 const notGenerated = [
@@ -39,9 +39,7 @@ function placeOf(line: string): { readonly text: string; readonly word: string }
   const [, command, option] = /^maceken (\w+)(?: (--[\w-]+))?$/.exec(line) ?? [];
   if (command !== undefined) {
     const sections = page("commands.md").split("\n## ");
-    const isAbout = (section: string): boolean =>
-      section.startsWith(`maceken ${command}\n`) || section.includes(`\`maceken ${command}\` is the same command`);
-    const text = sections.find(isAbout) ?? "";
+    const text = sections.find((section) => section.startsWith(`maceken ${command}\n`)) ?? "";
     return { text, word: option ?? command };
   }
   const [, metric] = /^metric (\w+) /.exec(line) ?? [];
@@ -49,8 +47,8 @@ function placeOf(line: string): { readonly text: string; readonly word: string }
   return line.startsWith("MK_") ? { text: page("errors.md"), word: `[${line}]` } : undefined;
 }
 
-test("everything that the releases offered is there", () => {
-  const released = releases().flatMap((release) => release.surface());
+test("everything that the last release offered is there", () => {
+  const released = promisedOf(lastRelease().surface());
   const looked = released.filter((line) => placeOf(line) !== undefined);
   assert.ok(
     ["maceken: startNode", "maceken run --peer", "metric maceken_timers gauge", "MK_PARKED"].every((line) =>
@@ -85,9 +83,4 @@ test("other pages name only metrics that exist", () => {
     named.filter((name) => !tablesInPostgreSQL.includes(name) && !pages.get("metrics.md")!.includes(`\`${name}`)),
     [],
   );
-});
-
-test("the guide has the table of `defaults` that the source has", () => {
-  const page = readDocument(olderProgramsPage);
-  assert.equal(page, withDefaultsTable(page), `${olderProgramsPage} is old: npm run reference`);
 });

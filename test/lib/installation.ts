@@ -65,6 +65,11 @@ export class Installation {
   }
 }
 
+/** Gives the apps in a program's text the setting without which 0.9.0 behaves as its predecessors did. Later versions ignore it. */
+export function forRelease(text: string): string {
+  return text.replace(/\bapp\(\{(?![^}]*\bdefaults\b)/g, 'app({ defaults: "0.9",');
+}
+
 export async function whenReady(started: Started): Promise<RunningNode> {
   const [line] = await started.until(/^\{"ready":true.*$/m);
   const ready = JSON.parse(line) as RunningNode["ready"] & { http: { port: number } };

@@ -14,8 +14,7 @@ import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { clubs, directoriesOf, invited, members } from "../fixtures/clubs-at-work.ts";
 import everythingApp, { answer, everything, Item } from "../fixtures/everything-app.ts";
 import partsApp from "../fixtures/parts-app.ts";
-import { type Release, releases, releasesSince, unpackData } from "../fixtures/releases.ts";
-import { newestDefaults } from "../lib/defaults.ts";
+import { releases, releasesSince, unpackData, type Release } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Recorder } from "../lib/services.ts";
@@ -243,7 +242,7 @@ for (const release of releases()) {
 
     const shelf = new Recorder<string>();
     const { node: absent } = await started(
-      app({ version: 1, defaults: newestDefaults }).service("shelf", () => shelf),
+      app({ version: 1 }).service("shelf", () => shelf),
       { name: "absent", peers: { everything: listen }, insecurePlaintext: true },
     );
     const { outbox } = kernel.view.channels.get("absent")!;

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
 import { allTraffic, startServer, Traffic, writeSite } from "../lib/heavy-traffic.ts";
 import { Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
@@ -29,7 +28,7 @@ const command =
 const inServer: Start = (where) => startServer(build, where);
 
 function startVersion(version: number, start: Start, where: string): Promise<RunningNode> {
-  writeSite(build, version, newestDefaults);
+  writeSite(build, version, "0.9");
   return whenReady(start(where));
 }
 

@@ -16,9 +16,9 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { ownAddresses } from "#maceken/node/discovery/own-addresses.js";
 import { claimPartsInDatabase, partsInDatabase } from "#maceken/node/discovery/parts-table.js";
-import { call, Folder, olderServicesModule } from "../../lib/harness.ts";
-import { Installation } from "../../lib/installation.ts";
-import { releasesSince } from "../../fixtures/releases.ts";
+import { call, Folder, servicesModule } from "../../lib/harness.ts";
+import { lastRelease } from "../../fixtures/releases.ts";
+import { forRelease, Installation } from "../../lib/installation.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { createPair, findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
@@ -49,7 +49,7 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
   let schemas = 0;
   const folder = new Folder();
   folder.writeApp("talker.ts", { talker: Talker });
-  const older = new Installation(releasesSince("0.2.0")[0]!, "0.2.0");
+  const older = new Installation(lastRelease(), "0.2.0");
   const temporary = scratchDirectory("places");
   before(async () => {
     server = await PostgresServer.create({ fsync: "off" });
@@ -255,9 +255,9 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
     await until("the warning", () => warnings().some(({ code }) => code === "MK_DATABASE_TABLE"));
   });
 
-  test("a node of 0.2.0 in the same tables reaches one that seeks it", async (t) => {
+  test("a node of the last release in the same tables reaches one that seeks it", async (t) => {
     const { start, log } = await site(t);
-    writeFileSync(join(older.directory, "services.ts"), olderServicesModule);
+    writeFileSync(join(older.directory, "services.ts"), forRelease(servicesModule));
     const text = 'import { appOf, Talker } from "./services.ts"; export default appOf({ talker: Talker });';
     writeFileSync(join(older.directory, "talker.ts"), text);
     older.env["TMPDIR"] = temporary;

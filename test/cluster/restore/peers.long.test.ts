@@ -9,10 +9,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { noDefaults } from "../../lib/defaults.ts";
-import { Installation } from "../../lib/installation.ts";
-import { releases } from "../../fixtures/releases.ts";
-import { moduleTextWith } from "../../lib/module-text.ts";
+import { runnableReleases } from "../../fixtures/releases.ts";
+import { forRelease, Installation } from "../../lib/installation.ts";
+import { moduleText } from "../../lib/module-text.ts";
 import {
   allKeyMethods,
   assertOnlyDelay,
@@ -84,11 +83,11 @@ test("with --retire a node grows into another directory, and the old one does no
   );
 });
 
-for (const release of releases())
+for (const release of runnableReleases())
   test(`a peer of version ${release.version} sees only a delay`, async (t) => {
     const site = new Site(t);
     const old = new Installation(release, "0.1.0");
-    writeFileSync(join(old.directory, "desk.ts"), moduleTextWith(new URL("desk.ts", import.meta.url), noDefaults));
+    writeFileSync(join(old.directory, "desk.ts"), forRelease(moduleText(new URL("desk.ts", import.meta.url))));
     const startPeer: StartPeer = async (listen, accounts) => {
       const node = await old.node("desk.ts", "peer", "peer", "--listen", listen, "--peer", `accounts=${accounts}`);
       return { call: async (method, ...args) => (await node.post(`desk/${method}`, args)).body, stop: node.kill };

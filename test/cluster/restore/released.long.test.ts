@@ -1,38 +1,32 @@
 /**
- * Goal: the data of a released version move and grow into parts, a crash in the first start of the parts changes nothing, and a version without
- * parts refuses to open one. Method: the real release leaves work of every kind pending; the newest build finishes it in one piece and in parts.
+ * Goal: the data of a released version move and grow into parts, and a crash in the first start of the parts changes nothing. Method:
+ * kept data with pending work of every kind, whose log has the class with two lists of private fields. The newest build finishes the
+ * work in one piece and in parts.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { noDefaults } from "../../lib/defaults.ts";
+import { clockOfOlderData, olderData, writersOf } from "../../fixtures/older-data.ts";
+import { releases, unpackData } from "../../fixtures/releases.ts";
 import { Installation } from "../../lib/installation.ts";
-import { releases, releasesSince, unpackData } from "../../fixtures/releases.ts";
-import { moduleTextWith } from "../../lib/module-text.ts";
 import { entries, keys } from "./restoring.ts";
 
-const accounts = moduleTextWith(new URL("accounts.ts", import.meta.url), noDefaults);
-
-/** `begin` and `finish` as in restoring.ts. A number instead: kills the process at that note. */
+/** `finish` as in restoring.ts. A number instead: kills the process at that note. */
 const drive = `import { setTimeout as delay } from "node:timers/promises";
 import { startNode } from "maceken";
-import { accountsApp, world } from "./accounts.ts";
-const [what, data, version, parts] = process.argv.slice(2);
+import app, { world } from "./accounts.ts";
+const [what, data, parts] = process.argv.slice(2);
 const keys = ${JSON.stringify(keys)};
 let notes = 0;
 const onNote = () => void (++notes === Number(what) && process.kill(process.pid, "SIGKILL"));
-const node = await startNode({ app: accountsApp(Number(version)), name: "accounts", data, onNote, ...(parts && { parts: Number(parts) }) });
+const node = await startNode({ app, name: "accounts", data, onNote, ...(parts && { parts: Number(parts) }) });
 const ask = async (key, method, ...args) => {
   for (const idempotencyKey = String(Math.random()); ; await delay(20))
     try { return await node.client(key, parts && { idempotencyKey })[method](...args); }
     catch (error) { if (error.code !== "MK_HELD_BACK") throw error; }
 };
-if (what === "begin") {
-  for (const [at, key] of keys.entries()) await ask(key, "add", at), await ask(key, "begin", keys[(at + 1) % keys.length]);
-  while (world.effects.length < keys.length) await delay(20);
-} else if (what === "stop") await node.stop();
-else if (what === "finish") {
+if (what === "finish") {
   for (const key of keys) await ask(key, "release");
   const look = () => Promise.all(keys.map(async (key) => ({ ...(await ask(key, "look")), hooks: undefined })));
   // A held call waits for an operator.
@@ -51,46 +45,32 @@ process.kill(process.pid, "SIGKILL");
 
 const newest = new Installation("newest", "0.2.0");
 
-for (const release of releasesSince("0.2.0"))
-  test(`the keyed data of ${release.version} grow into parts, and move`, async () => {
-    const old = new Installation(release, "0.2.0");
-    delete newest.env["IS_OPEN"];
-    const at = (name: string): string => join(old.directory, name);
-    const run = (build: Installation, ...args: string[]) =>
-      build.start("--import", "maceken/register", "drive.ts", args[0]!, at(args[1]!), ...args.slice(2)).ended;
-    for (const { directory } of [old, newest]) {
-      writeFileSync(join(directory, "drive.ts"), drive);
-      writeFileSync(join(directory, "accounts.ts"), accounts);
-    }
-    assert.equal((await run(old, "begin", "data", "1")).stderr, "");
-    // The log then has the class with two lists of private fields.
-    for (const { directory } of [old, newest])
-      writeFileSync(join(directory, "accounts.ts"), accounts.replace("  #sum = 0;", "  #first = 77;\n$&"));
-    assert.equal((await run(old, "nothing", "data", "2")).stderr, "");
+writeFileSync(join(newest.directory, "drive.ts"), drive);
+Object.assign(newest.env, clockOfOlderData());
 
+for (const writer of writersOf("accounts"))
+  test(`the keyed data of ${writer} grow into parts, and move`, async () => {
+    delete newest.env["IS_OPEN"];
+    const kept = olderData("accounts", writer);
+    const at = (name: string): string => join(kept, name);
+    const run = (what: string, data: string, ...parts: string[]) =>
+      newest.start("--import", "maceken/register", "drive.ts", what, at(data), ...parts).ended;
     for (const [target, parts] of [
       ["whole", "1"],
       ["parts", "4"],
     ] as const)
-      assert.equal((await newest.start("restore", at("data"), at(target), "--parts", parts).ended).stderr, "");
-    const move = await newest.start("restore", at("data"), at("moved"), "--retire", at("data")).ended;
-    assert.match(move.stderr, /does not end with a clean stop/);
-    assert.equal((await run(old, "stop", "data", "2")).stderr, "");
-    assert.equal((await newest.start("restore", at("data"), at("moved"), "--retire", at("data")).ended).code, 0);
-    assert.match((await run(old, "nothing", "data", "2")).stderr, /MK_DIRECTORY_BACKUP/);
-    if (release.hasParts) assert.equal((await run(old, "nothing", "parts", "2", "4")).stderr, "");
-    else {
-      assert.match((await run(old, "nothing", "parts/part-0", "2")).stderr, /MK_DIRECTORY_FORMAT/);
-      assert.match((await run(old, "nothing", "parts", "2")).stderr, /MK_DIRECTORY_FOREIGN/);
-    }
+      assert.equal((await newest.start("restore", at("killed"), at(target), "--parts", parts).ended).stderr, "");
+    const move = (from: string) => newest.start("restore", at(from), at("moved"), "--retire", at(from)).ended;
+    assert.match((await move("killed")).stderr, /does not end with a clean stop/);
+    assert.equal((await move("stopped")).code, 0);
+    assert.match((await run("nothing", "stopped")).stderr, /MK_DIRECTORY_BACKUP/);
 
-    for (const note of ["1", "2", "4", "nothing"])
-      assert.equal((await run(newest, note, "parts", "3", "4")).stderr, "");
+    for (const note of ["1", "2", "4", "nothing"]) assert.equal((await run(note, "parts", "4")).stderr, "");
     newest.env["IS_OPEN"] = "1";
-    const whole = await run(newest, "finish", "whole", "3");
-    assert.match(whole.stdout, /"sum":11/, whole.stderr);
-    assert.deepEqual(await run(newest, "finish", "parts", "3", "4"), whole);
-    const moved = await run(newest, "finish", "moved", "3");
+    const whole = await run("finish", "whole");
+    assert.match(whole.stdout, /"sum":11,"first":77/, whole.stderr);
+    assert.deepEqual(await run("finish", "parts", "4"), whole);
+    const moved = await run("finish", "moved");
     assert.equal(moved.stdout, whole.stdout.replaceAll('"absent MK_PEER_LOST",', ""), moved.stderr);
   });
 

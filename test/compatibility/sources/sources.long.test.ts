@@ -1,15 +1,15 @@
 /**
- * Goal: each release's own templates, examples and tests of public behaviour run unchanged against the newest package, and compile against its
+ * Goal: each kept release's own templates, examples and tests of public behaviour run unchanged against the newest package, and compile against its
  * declarations. Method: the kept sources, laid over the output of `npm pack` (source-tree.ts). Only the expectations in changed-expectations.ts may
  * fail, and they have to.
  *
- * `--name "0.2.0: test/cli/run"` runs one file. `MACEKEN_PACKAGE=FILE.tgz` tries another package.
+ * `--name "0.9.0: test/cli/run"` runs one file. `MACEKEN_PACKAGE=FILE.tgz` tries another package.
  */
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { after, describe } from "node:test";
-import { releases } from "../../fixtures/releases.ts";
+import { runnableReleases } from "../../fixtures/releases.ts";
 import { packInto, removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
 import { testInOneShard } from "../../lib/shard.ts";
 import { changedExpectations, changedVerdicts, unpromisedExpectations } from "./changed-expectations.ts";
@@ -19,7 +19,7 @@ const temporary = temporaryDirectory("sources");
 after(() => removeDirectory(temporary));
 const tarball = process.env["MACEKEN_PACKAGE"] ?? packInto(temporary).file;
 
-for (const release of releases()) {
+for (const release of runnableReleases()) {
   const { version } = release;
   const tree = new SourceTree(join(temporary, version), release, tarball);
   const places = [...changedExpectations, ...unpromisedExpectations].flatMap(({ at }) => at[version] ?? []);

@@ -1,31 +1,24 @@
 /**
  * Goal: with the real commands, calls go on after a restore wherever a handler will answer them, and fail everywhere else: in parts, after
- * damage, and with older releases. Method: processes from the packed package, and from the packages of the releases.
+ * damage, and with the releases. Method: processes from the packed package, and from the packages of the releases.
  */
 import assert from "node:assert/strict";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { releasesSince, releasesToRun } from "../../fixtures/releases.ts";
-import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
+import { olderData } from "../../fixtures/older-data.ts";
+import { releasesSince, runnableReleases } from "../../fixtures/releases.ts";
+import { eventually, forRelease, Installation, type RunningNode } from "../../lib/installation.ts";
 import { freePorts } from "../../lib/free-ports.ts";
-import { eventually, Installation, type RunningNode } from "../../lib/installation.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
 import { idsOf } from "./pair.ts";
-import { ways } from "./trade.ts";
+import { ways } from "../../fixtures/programs/0.8.0/trade.ts";
 
 type Name = "shop" | "depot";
 
-function withTrade(build: Installation, defaults: string): Installation {
-  cpSync(new URL("trade.ts", import.meta.url), join(build.directory, "trade.ts"));
-  build.env["TRADE_DEFAULTS"] = defaults;
-  // Idle keys then fall asleep at once.
-  build.env["NODE_ENV"] = "development";
-  return build;
-}
-
-const newest = withTrade(new Installation("newest", "0.1.0"), newestDefaults);
-const previous = withTrade(new Installation(releasesSince("0.8.0")[0]!, "0.1.0"), "0.8");
+const newest = new Installation("newest", "0.8.0");
+// Idle keys then fall asleep at once.
+newest.env["NODE_ENV"] = "development";
 const ids = idsOf("o", 10);
 
 async function succeed(...args: string[]): Promise<string> {
@@ -35,12 +28,13 @@ async function succeed(...args: string[]): Promise<string> {
 }
 
 class Pair {
-  readonly root = scratchDirectory("kept-calls");
+  readonly root: string;
   readonly nodes = {} as Record<Name, RunningNode>;
   readonly #addresses: Record<Name, string>;
   #copies = 0;
 
-  constructor([shop, depot]: readonly number[]) {
+  constructor([shop, depot]: readonly number[], root = scratchDirectory("kept-calls")) {
+    this.root = root;
     this.#addresses = { shop: `127.0.0.1:${shop}`, depot: `127.0.0.1:${depot}` };
   }
 
@@ -149,7 +143,7 @@ test("calls that were kept go on when both nodes then grow", async () => {
   assert.deepEqual(await pair.outcomes(), ["delivered"]);
 });
 
-test("`peers ls` shows that calls wait for an absent peer, `peers forget` fails them, and older releases refuse the data", async () => {
+test("`peers ls` shows that calls wait for an absent peer, and `peers forget` fails them", async () => {
   await using pair = await Pair.open();
   assert.doesNotMatch(await succeed("log", pair.data("depot")), /Set\(|\.open|peerCalls|watermark/);
   await pair.stop("depot");
@@ -161,9 +155,6 @@ test("`peers ls` shows that calls wait for an absent peer, `peers forget` fails 
   assert.deepEqual(await pair.outcomes(), ["MK_PEER_LOST"]);
   assert.doesNotMatch(await succeed("peers", "ls", pair.data("shop")), /comparing/);
   assert.doesNotMatch(await succeed("dead", "ls", pair.data("shop")), /compare/);
-  await pair.stop("shop");
-  const { stderr } = await previous.start("inspect", pair.data("shop")).ended;
-  assert.match(stderr, /MK_DIRECTORY_FORMAT.*records of format 8/);
 });
 
 for (const forgets of [false, true])
@@ -190,45 +181,38 @@ for (const forgets of [false, true])
   });
 
 test("no call waits for an answer that the callee has given while it ran 0.8.0", async () => {
-  await using pair = await Pair.open();
-  const backup = await pair.backUp("shop");
-  await pair.stop("depot");
-  await pair.start("depot", 1, previous);
-  await pair.deliver(["o0"]);
-  assert.deepEqual(await pair.outcomes(["o0"]), ["delivered"]);
-  // The depot stores the acknowledgement with its next turn.
-  await eventually("the answer is acknowledged", async () => {
-    const [{ outboxMessages }] = JSON.parse(await succeed("peers", "ls", pair.data("depot"), "--json"));
-    return outboxMessages === 0;
-  });
-  await pair.stop("depot");
+  await using pair = new Pair(await freePorts(2), olderData("open-calls", "0.9.0-then-0.8.0"));
   await pair.start("depot");
-  await pair.restore("shop", backup);
+  await succeed("restore", join(pair.root, "backup-of-shop"), pair.data("shop"));
   await pair.start("shop");
   assert.deepEqual(await pair.outcomes(["o0"]), ["MK_PEER_LOST"]);
 });
 
-const deskProgram = (defaults: string | undefined): string => `
+const deskProgram = `
 import { app, ref, Service } from "maceken";
 export class Desk extends Service {
-  static messages = { call: true, serve: true, look: true };
+  static messages = { call: true, serve: true, answer: true, look: true };
   status = "new";
   owed = [];
   call(peer) { void this.work(peer); }
   async work(peer) {
-    try { await ref(peer + "/desk").serve(); } catch (error) { this.status = error.code; }
+    try { await ref(peer + "/desk").serve(); this.status = "served"; } catch (error) { this.status = error.code; }
   }
-  serve() { this.owed.push(this.turn.deferReply()); return this.owed.at(-1); }
+  serve() { this.owed.push(this.turn.event()); return this.owed.at(-1); }
+  answer() { this.owed[0].resolve(); }
   look() { return this.status + " " + this.owed.length; }
 }
-export default app({ version: 1, defaults: ${JSON.stringify(defaults)} }).service("desk", () => new Desk());
+export default app({ version: 1 }).service("desk", () => new Desk());
 `;
 
-for (const release of releasesToRun("0.1.0"))
-  test(`with a peer of ${release.version}, a restore fails the calls of both nodes, and leaves that peer no dead letter`, async () => {
+for (const [release, keepsCalls] of [
+  ...runnableReleases().map((each) => [each, true] as const),
+  [releasesSince("0.9.0")[0]!, false] as const,
+])
+  test(`with a peer of ${release.version}${keepsCalls ? ", the calls of both nodes outlast a restore" : " without `defaults`, a restore fails the calls of both nodes"}, and the peer gets no dead letter`, async () => {
     const old = new Installation(release, "0.1.0");
-    writeFileSync(join(old.directory, "desk.ts"), deskProgram(noDefaults));
-    writeFileSync(join(newest.directory, "desk.ts"), deskProgram(newestDefaults));
+    writeFileSync(join(old.directory, "desk.ts"), keepsCalls ? forRelease(deskProgram) : deskProgram);
+    writeFileSync(join(newest.directory, "desk.ts"), deskProgram);
     await using pair = new Pair(await freePorts(2));
     await Promise.all([pair.start("shop", 1, newest, "desk.ts"), pair.start("depot", 1, old, "desk.ts")]);
     const bothShow = (text: string): Promise<void> =>
@@ -241,6 +225,7 @@ for (const release of releasesToRun("0.1.0"))
     await bothShow("new 1");
     await pair.restore("shop", await pair.backUp("shop"));
     await pair.start("shop", 1, newest, "desk.ts");
-    await bothShow("MK_PEER_LOST 1");
+    if (keepsCalls) for (const name of ["shop", "depot"] as const) await pair.ask(name, "desk/answer");
+    await bothShow(keepsCalls ? "served 1" : "MK_PEER_LOST 1");
     assert.doesNotMatch(await succeed("dead", "ls", pair.data("depot")), /#open/);
   });

@@ -4,15 +4,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { check } from "#maceken/check/check.js";
-import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
 import { call, simulate, world } from "#maceken/sim/sim.js";
 import { partOf } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { type KeyHistory, readHistory } from "#maceken/observe/state/history.js";
 import { keptData, keptHistories, ordersApp } from "../../fixtures/formats/records-7-app.ts";
-import { releasesBefore, unpackData } from "../../fixtures/releases.ts";
+import { unpackData } from "../../fixtures/releases.ts";
 import { Folder } from "../../lib/harness.ts";
-import { Installation } from "../../lib/installation.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { until } from "../../lib/until.ts";
 import { openShop, shopWith } from "./shop.ts";
@@ -87,24 +85,6 @@ test("a log in a database keeps histories", { skip }, async () => {
   } finally {
     await server.remove();
   }
-});
-
-test("0.7.0 opens the data until the first entry, of which a dry run warns", async () => {
-  const data = pathOf("plain");
-  const old = new Installation(releasesBefore("0.8.0").at(-1)!, "0.7.0");
-  const write = async (history: "1 d" | undefined) => {
-    await using shop = await openShop(shopWith(history), { data });
-    await shop.order("1").set({ status: "made" });
-  };
-  const warnings = () =>
-    tryUpgrade(data, shopWith("1 d") as never, { takesBack: false }).warnings.map(({ kind }) => kind);
-  await write(undefined);
-  assert.deepEqual(warnings(), ["history-format"]);
-  await (await openShop(shopWith("1 d"), { data })).node.stop();
-  assert.equal((await old.start("inspect", data).ended).code, 0);
-  await write("1 d");
-  assert.deepEqual(warnings(), []);
-  assert.match((await old.start("inspect", data).ended).stderr, /MK_DIRECTORY_FORMAT.*records of format 7/);
 });
 
 test("the simulator and the checker take an app with histories", async () => {

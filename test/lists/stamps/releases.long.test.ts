@@ -1,19 +1,14 @@
 /**
  * Goal: the newest build rebuilds no list that a release has stored, however the program is built, and trusts no stamp that a release has
- * left behind. Method: real processes of both take turns on one directory.
+ * left behind. Method: the kept data of each way to identify a list, which the newest build starts on.
  */
 import assert from "node:assert/strict";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { releasesSince } from "../../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
-import { noDefaults } from "../../lib/defaults.ts";
+import { olderData, writersOf } from "../../fixtures/older-data.ts";
 import { Installation } from "../../lib/installation.ts";
-
-const root = temporaryDirectory("list-stamps");
-after(() => removeDirectory(root));
 
 const program = `import { app, list, Service } from "maceken";
 function normalise(text: string): string { return text.trim(); }
@@ -30,49 +25,38 @@ export class Note extends Service {
   tags: string[] = [];
   async tag(text: string) { try { this.tags.push(text); } catch {} await this.turn.sleep(1); }
 }
-export default app({ version: 1, defaults: ${noDefaults} }).keyed("notes/:id", Note);`;
+export default app({ version: 1 }).keyed("notes/:id", Note);`;
 
 type Build = "source" | "plugin" | "source map";
 
-function install(build: ConstructorParameters<typeof Installation>[0]): Installation {
-  const installation = new Installation(build, "0.4.0");
-  const esbuild = fileURLToPath(new URL("../../../node_modules/esbuild", import.meta.url));
-  symlinkSync(esbuild, join(installation.directory, "node_modules/esbuild"), "junction");
-  return installation;
-}
+const newest = new Installation("newest", "0.4.0");
+const esbuild = fileURLToPath(new URL("../../../node_modules/esbuild", import.meta.url));
+symlinkSync(esbuild, join(newest.directory, "node_modules/esbuild"), "junction");
+writeFileSync(join(newest.directory, "notes.ts"), program);
 
 /** Returns the lists that the start rebuilds. */
-async function deploy(installation: Installation, data: string, build: Build, text = program): Promise<string[]> {
-  writeFileSync(join(installation.directory, "notes.ts"), text);
+async function deploy(data: string, build: Build): Promise<string[]> {
   const script = `import { build } from "esbuild";
     await build({ entryPoints: ["notes.ts"], outfile: "built.mjs", bundle: true, minify: true, format: "esm", platform: "node",
       ${build === "plugin" ? "plugins: [(await import('maceken/esbuild')).maceken()]" : 'sourcemap: true, packages: "external"'} });
     console.log("built");`;
-  if (build !== "source") await installation.start("--input-type=module", "-e", script).until(/^built$/m);
-  const node = await installation.node(build === "source" ? "notes.ts" : "built.mjs", "notes", join(root, data));
+  if (build !== "source") await newest.start("--input-type=module", "-e", script).until(/^built$/m);
+  const node = await newest.node(build === "source" ? "notes.ts" : "built.mjs", "notes", data);
   assert.equal((await node.post("notes/1/tag", ["red"])).status, 200);
   const { stdout, stderr } = await node.process.kill("SIGKILL");
   return Array.from((stdout + stderr).matchAll(/the list notes\.(\w+) is rebuilt/g), ([, name]) => name!);
 }
 
-const newest = install("newest");
+for (const writer of writersOf("list-stamps")) {
+  const kept = olderData("list-stamps", writer);
 
-for (const release of releasesSince("0.4.0")) {
-  const old = install(release);
-
-  test(`the lists of a minified bundle of ${release.version} stay, also through other builds`, async () => {
-    const data = `bundle-${release.version}`;
-    // The kept releases have no plugins.
-    await deploy(old, data, "source map");
+  test(`the lists of a minified bundle of ${writer} stay, also through other builds`, async () => {
     for (const build of ["source map", "plugin", "source"] as const)
-      assert.deepEqual(await deploy(newest, data, build), [], build);
+      assert.deepEqual(await deploy(join(kept, "bundle"), build), [], build);
   });
 
-  test(`a stamp does not count after ${release.version} has run another function`, async () => {
-    const data = `source-${release.version}`;
-    await deploy(old, data, "source");
-    assert.deepEqual(await deploy(newest, data, "source"), []);
-    assert.deepEqual(await deploy(old, data, "source", program.replace("100", "200")), ["all"]);
-    assert.deepEqual(await deploy(newest, data, "source"), ["all"]);
+  test(`the lists of ${writer} stay, but a stamp does not count after that release has run another function`, async () => {
+    assert.deepEqual(await deploy(join(kept, "source"), "source"), []);
+    assert.deepEqual(await deploy(join(kept, "other-function"), "source"), ["all"]);
   });
 }
