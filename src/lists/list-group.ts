@@ -67,8 +67,8 @@ export class ListGroup implements Group<unknown, unknown> {
   }
 
   pages(options?: Bounds<unknown> & { readonly fixedEnd?: boolean | undefined }): AsyncIterable<unknown[]> {
-    const { fixedEnd = true, ...bounds } = options ?? {};
-    const range: LoopRange = { ...rangeOf(this.list, bounds), ...(fixedEnd && { fixedEnd: true }) };
+    const { fixedEnd, ...bounds } = options ?? {};
+    const range: LoopRange = { ...rangeOf(this.list, bounds), ...((fixedEnd ?? true) && { fixedEnd: true }) };
     return new ListPages(this, range) as unknown as AsyncIterable<unknown[]>;
   }
 }

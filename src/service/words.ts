@@ -67,7 +67,7 @@ export function foldedWords(text: string): string {
 }
 
 /**
- * The different words of a text, folded as `select` folds them . Use them for an index with
+ * The different words of a text, folded as `select` folds them. Use them for an index with
  * a row for each word. A word with an apostrophe also yields its rest, and a number loses its leading zeros.
  * @example
  * searchWords("O’Brien, Łódź, INV0042"); // ["obrien", "brien", "lodz", "inv", "42"]

@@ -12,18 +12,16 @@ import { notePrinter, type NotePrinterOptions } from "#maceken/observe/format/no
 function printed(note: Note, options: NotePrinterOptions = {}): string {
   let text = "";
   const output = { writableLength: 0, write: (more: string) => (text += more) };
-  notePrinter(output, { now: () => new Date(2026, 0, 2, 3, 4, 5, 6), ...options })(note);
+  notePrinter(output, { now: () => new Date("2026-01-02T03:04:05.006Z"), ...options })(note);
   return text;
 }
 
 test("time, level, code, service, message, fields", () => {
   assert.equal(
     printed({ level: "info", service: "bank", message: "hello", fields: { n: 1 } }),
-    "03:04:05.006 info  bank: hello n=1\n",
+    "2026-01-02T03:04:05.006Z info  bank: hello n=1\n",
   );
-  assert.equal(printed({ level: "info", message: "hello" }), "03:04:05.006 info  hello\n");
-  const dated = { isDated: true, now: () => new Date("2026-01-02T03:04:05.006Z") };
-  assert.equal(printed({ level: "info", message: "hello" }, dated), "2026-01-02T03:04:05.006Z info  hello\n");
+  assert.equal(printed({ level: "info", message: "hello" }), "2026-01-02T03:04:05.006Z info  hello\n");
   assert.equal(
     printed({
       level: "warn",
@@ -31,7 +29,7 @@ test("time, level, code, service, message, fields", () => {
       message: "who is bob?",
       fields: { peer: "bob", n: 3, text: "a b", nothing: undefined, list: [1, { a: 2n }] },
     }),
-    '03:04:05.006 warn  MK_PEER_UNKNOWN who is bob? peer=bob n=3 text="a b" list=[1,{"a":"2"}]\n',
+    '2026-01-02T03:04:05.006Z warn  MK_PEER_UNKNOWN who is bob? peer=bob n=3 text="a b" list=[1,{"a":"2"}]\n',
   );
 });
 
@@ -40,8 +38,8 @@ test("a stack keeps its causes, and shows the frames inside Node only if it has 
   const own = "    at async pay (/app/effects.ts:5:28)\n    caused by SocketError: closed\n";
   const textOf = (frames: string): string =>
     printed({ level: "warn", message: "failed", fields: { stack: `Error: failed\n${frames}` } });
-  assert.equal(textOf(ofNode + own + ofNode), `03:04:05.006 warn  failed\n${own}`);
-  assert.equal(textOf(ofNode), `03:04:05.006 warn  failed\n${ofNode}`);
+  assert.equal(textOf(ofNode + own + ofNode), `2026-01-02T03:04:05.006Z warn  failed\n${own}`);
+  assert.equal(textOf(ofNode), `2026-01-02T03:04:05.006Z warn  failed\n${ofNode}`);
 });
 
 test("stacks with errors and warnings, without the message that was told and without our own frames", () => {
@@ -49,17 +47,17 @@ test("stacks with errors and warnings, without the message that was told and wit
   const stack = `Error: boom\n    at Bank.bad (/app/bank.ts:3:9)\n    at callHandler (${here}:1:2)\n    at more (/x.js:1:1)`;
   assert.equal(
     printed({ level: "error", message: "boom", fields: { stack, lane: "x" } }),
-    "03:04:05.006 error boom from=x\n    at Bank.bad (/app/bank.ts:3:9)\n",
+    "2026-01-02T03:04:05.006Z error boom from=x\n    at Bank.bad (/app/bank.ts:3:9)\n",
   );
   assert.equal(
     printed({ level: "warn", message: "boom", fields: { stack } }),
-    "03:04:05.006 warn  boom\n    at Bank.bad (/app/bank.ts:3:9)\n",
+    "2026-01-02T03:04:05.006Z warn  boom\n    at Bank.bad (/app/bank.ts:3:9)\n",
   );
-  assert.equal(printed({ level: "info", message: "boom", fields: { stack } }), "03:04:05.006 info  boom\n");
+  assert.equal(printed({ level: "info", message: "boom", fields: { stack } }), "2026-01-02T03:04:05.006Z info  boom\n");
   const thrownByUs = `Error: lost\n    at settle (${here}:9:2)\n    at run (${here}:7:2)\n    at async Bank.pay (/app/bank.ts:4:5)`;
   assert.equal(
     printed({ level: "error", message: "lost", fields: { stack: thrownByUs } }),
-    "03:04:05.006 error lost\n    at async Bank.pay (/app/bank.ts:4:5)\n",
+    "2026-01-02T03:04:05.006Z error lost\n    at async Bank.pay (/app/bank.ts:4:5)\n",
   );
 });
 
@@ -68,12 +66,12 @@ test("what users typed cannot draw on the terminal, and no note is two lines", (
   const shown = "a b\\u001b[31mred\\u0000\\u202e\\u009b";
   assert.equal(
     printed({ level: "info", code: typed, message: typed, fields: { x: "y\r\nz\u2028", [typed]: 1 } }),
-    `03:04:05.006 info  ${shown} ${shown} x="y\\r\\nz\\u2028" ${shown}=1\n`,
+    `2026-01-02T03:04:05.006Z info  ${shown} ${shown} x="y\\r\\nz\\u2028" ${shown}=1\n`,
   );
   const stack = `Error: ${typed}\n    at ${typed.slice(2)} (/app/bank.ts:4:5)`;
   assert.equal(
     printed({ level: "error", message: "lost", fields: { stack } }),
-    `03:04:05.006 error lost\n    at ${shown.slice(2)} (/app/bank.ts:4:5)\n`,
+    `2026-01-02T03:04:05.006Z error lost\n    at ${shown.slice(2)} (/app/bank.ts:4:5)\n`,
   );
 });
 
@@ -92,7 +90,7 @@ test("JSON lines, also for fields that JSON cannot hold", () => {
     ),
   ) as object;
   assert.deepEqual(line, {
-    time: new Date(2026, 0, 2, 3, 4, 5, 6).toISOString(),
+    time: "2026-01-02T03:04:05.006Z",
     level: "error",
     code: "MK_PARKED",
     message: "m",
@@ -103,7 +101,7 @@ test("JSON lines, also for fields that JSON cannot hold", () => {
 test("colour is only in the level", () => {
   assert.equal(
     printed({ level: "warn", message: "x" }, { paint: (level, text) => `<${level}>${text}</>` }),
-    "03:04:05.006 <warn>warn </> x\n",
+    "2026-01-02T03:04:05.006Z <warn>warn </> x\n",
   );
 });
 
@@ -118,7 +116,7 @@ test("a reader far behind gets nothing more until it has caught up, and then the
   output.writableLength = 0;
   print({ level: "info", message: "four" });
   assert.deepEqual(
-    lines.map((line) => line.slice(13)),
+    lines.map((line) => line.slice(25)),
     ["info  one", "warn  2 notes were dropped because the output was blocked", "info  four"],
   );
 });

@@ -1,3 +1,7 @@
+/**
+ * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
+ * order in which they stand here. It runs the restart turn after `requireFit`.
+ */
 import type { NodePart } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { FinishOptions, HeapLoader } from "../../heap/heap-loader.ts";

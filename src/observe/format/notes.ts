@@ -21,8 +21,6 @@ export interface NotePrinterOptions {
   /** Colours a word of the line. */
   readonly paint?: (level: Note["level"], text: string) => string;
   readonly now?: () => Date;
-  /** Whether a line begins with a whole time in UTC, instead of the local time of day. */
-  readonly isDated?: boolean;
   /** The number of the part that this process runs, if other parts share its output. */
   readonly part?: number | undefined;
 }
@@ -33,9 +31,10 @@ const maxValueLength = 500;
 
 export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}): (note: Note) => void {
   const now = options.now ?? (() => new Date());
-  const time = (): string => (options.isDated === true ? now().toISOString() : timeOfDay(now()));
   const format = (note: Note): string =>
-    options.json === true ? jsonLine(note, now(), options.part) : textLine(note, time(), options.part, options.paint);
+    options.json === true
+      ? jsonLine(note, now(), options.part)
+      : textLine(note, now().toISOString(), options.part, options.paint);
   let missed = 0;
   return (note) => {
     if (output.writableLength > maxPendingBytes) {
@@ -98,11 +97,6 @@ function textLine(
   return [line, frames, advice, ""].filter((piece, i) => piece !== "" || i === 3).join("\n");
 }
 
-function timeOfDay(now: Date): string {
-  const two = (value: number): string => String(value).padStart(2, "0");
-  return `${two(now.getHours())}:${two(now.getMinutes())}:${two(now.getSeconds())}.${String(now.getMilliseconds()).padStart(3, "0")}`;
-}
-
 function show(value: unknown): string {
   const text = typeof value === "string" ? value : (JSON.stringify(plain(value)) ?? asText(value));
   const short = text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
@@ -147,7 +141,6 @@ function makePrinter(json: boolean, part: number | undefined): (note: Note) => v
   return notePrinter(stderr, {
     json,
     part,
-    isDated: true,
     ...(coloured ? { paint: (level, text) => styleText(colours[level], text) } : {}),
   });
 }
