@@ -351,7 +351,7 @@ describe("a new incarnation", () => {
         const { test, a, b } = both;
         flows(both, "first");
         b.call("desk.ask", ["a", "keep", "of b"]);
-        test.pass(500);
+        test.pass(2_500);
         if (snapshots) test.world.takeSnapshot(b.node);
         const backup = test.world.copyDisk(b.node);
         // The backup lacks the answer to one call, and the request of the other.
@@ -368,7 +368,7 @@ describe("a new incarnation", () => {
         assert.deepEqual([outcomes(a), outcomes(b)], [["of a: MK_PEER_LOST"], ["of b: MK_PEER_LOST"]]);
         assert.match(
           a.node.notes.map(({ message }) => message).join("\n"),
-          /b restarted with new or restored data, .* 1 unacknowledged message becomes a dead letter, 1 call gets MK_PEER_LOST/,
+          /b restarted with new or restored data, .* 1 unacknowledged message becomes a dead letter.*\n.* 0 go on, 1 get MK_PEER_LOST/,
         );
         assert.match(
           b.node.notes.map(({ message }) => message).join("\n"),

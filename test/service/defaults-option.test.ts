@@ -3,9 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app } from "maceken";
 
+/** Leaves out when the app was made. */
+const settingsOf = (made: object) => ({ ...made, madeAt: 0, servicesAt: 0 });
+
 test('`defaults: "0.9"` changes nothing, and undefined counts as absent', () => {
   for (const defaults of ["0.9", undefined] as const)
-    assert.deepEqual(app({ version: 1, defaults }), app({ version: 1 }));
+    assert.deepEqual(settingsOf(app({ version: 1, defaults })), settingsOf(app({ version: 1 })));
 });
 
 test("any other value is refused, with the upgrade step as the remedy", () => {

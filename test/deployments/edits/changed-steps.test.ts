@@ -4,7 +4,6 @@ import { describe, it } from "node:test";
 import { exitCodeOf } from "#maceken/cli/command/exit-codes.js";
 import { errorOfRefusal, refusalOfError } from "#maceken/cluster/parts/part-messages.js";
 import { changedSteps, shop, verdictOf } from "./changed-steps.ts";
-import { withoutActions } from "./older-frames.ts";
 import { finish, repeats, suspended } from "./places.ts";
 
 for (const [index, [before, after, verdict]] of changedSteps.entries())
@@ -30,9 +29,9 @@ for (const sleeps of [false, true])
     const late = `${body} | f() {} g() { X }`;
     const resuming = `${late} static resume = { "work#1": "rest" }; async rest(_, reply) { await reply; Y }`;
 
-    it("a call that was stored without its actions goes on with all its values, and has its note once", () => {
-      const node = suspended(shop(early, { compiled: withoutActions }), sleeps);
-      assert.equal(node.deploy(shop(resuming)), undefined);
+    it("after a take-back, a call goes on with all its values, and has its note once", () => {
+      const node = suspended(shop(early), sleeps);
+      assert.equal(node.deploy(shop(resuming, { takesBack: true })), undefined);
       assert.match(node.notes("warn").join(), repeats);
       assert.equal(finish(node, shop(late)), "x a1 a2 x b1");
     });

@@ -46,7 +46,7 @@ for (const [shortageMs, meanwhile] of [
     );
     let hasRoom = false;
     setting.memory = { checkEveryBytes: Infinity, check: () => enoughMemory, hasRoomFor: () => hasRoom, loaded() {} };
-    deploy(...upgraded("this.rank += 0; if (this.code === 100) this.office.log.push(...Array(2_000).fill(1));"));
+    deploy(...upgraded("this.rank += 0; if (this.code === 100) office.log.push(...Array(2_000).fill(1));"));
     node.pass(shortageMs);
     const outcome = node.ask("firms.--a.lowest", [0]);
     node.settle();
