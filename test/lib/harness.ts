@@ -8,8 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { fileURLToPath } from "node:url";
-import { noDefaults } from "./defaults.ts";
-import { moduleText, moduleTextWith } from "./module-text.ts";
+import { moduleText } from "./module-text.ts";
 import { postAndRead, type HttpAnswer } from "./post.ts";
 import { Processes } from "./processes.ts";
 import { type Ended, Started } from "./started.ts";
@@ -42,9 +41,6 @@ const asking = [
 
 /** test/lib/services.ts as a module of a program, which imports it as "./services.ts". */
 export const servicesModule = moduleText(new URL("./services.ts", import.meta.url));
-
-/** The same without `defaults`, so that every release runs it. */
-export const olderServicesModule = moduleTextWith(new URL("./services.ts", import.meta.url), noDefaults);
 
 export const bankApp = `import { app, Rejection, Service, type Messages } from "maceken";
 export class Bank extends Service {

@@ -71,9 +71,10 @@ test("the tries of an effect with a spacing start one after the other, those tha
 test("pauses grow up to their limit", () => {
   const pauses = (options: EffectOptions): number[] =>
     [1, 2, 3, 4, 5, 6].map((tries) => policyOf(effect(() => 1, options)).pauseAfter(tries));
-  assert.deepEqual(pauses({}), [100, 500, 2_000, 10_000, 10_000, 10_000]);
+  assert.deepEqual(pauses({}), [100, 500, 2_000, 10_000, 20_000, 40_000]);
+  assert.deepEqual(pauses({ tries: 7 }), [100, 500, 2_000, 10_000, 10_000, 10_000]);
   assert.deepEqual(pauses({ maxRetryDelayMs: "30 s" }), [100, 500, 2_000, 10_000, 20_000, 30_000]);
-  assert.deepEqual(pauses({ retryDelayMs: "4 s" }), [4_000, 8_000, 10_000, 10_000, 10_000, 10_000]);
+  assert.deepEqual(pauses({ retryDelayMs: "20 s" }), [20_000, 40_000, 80_000, 160_000, 300_000, 300_000]);
 });
 
 test("options that make no sense are refused where the effect is made", () => {

@@ -70,7 +70,7 @@ test("CI runs each file of its tier once: all short ones, the kept releases, Pos
   const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility|postgres|kernel-checking)\//;
   // These do not fit into CI's 35 minutes.
   const tooSlow =
-    /^test\/(?:compatibility\/(?:sources\/sources|parts|parts-deployments|cancelled-timers|defaults|erased-names|rates|throttling)|kernel-checking\/spare)\.long\./;
+    /^test\/(?:compatibility\/(?:sources\/sources|parts|parts-deployments|cancelled-timers|erased-names|rates|throttling)|kernel-checking\/spare)\.long\./;
   assert.deepEqual(
     all.filter((file) => required.test(file) && !tooSlow.test(file) && !run.includes(file)),
     [],

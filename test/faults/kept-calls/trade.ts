@@ -109,11 +109,8 @@ export class Parcel extends Service {
   }
 }
 
-/** Only a node of 0.9.0 needs `defaults`. */
-export function trade(defaults?: "0.9") {
-  return app({ version: 1, defaults })
-    .keyed("orders/:id", Order, { sleep: true })
-    .keyed("parcels/:id", Parcel, { sleep: true });
+export function trade() {
+  return app({ version: 1 }).keyed("orders/:id", Order, { sleep: true }).keyed("parcels/:id", Parcel, { sleep: true });
 }
 
-export default trade(process.env["TRADE_DEFAULTS"] as "0.9" | undefined);
+export default trade();
