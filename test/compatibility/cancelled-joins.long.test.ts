@@ -82,16 +82,17 @@ test("joins that 0.7.0 has suspended throw once their operands have cleaned up",
   const names = ["any", "throws", "catches", "decided"];
   for (const name of names) await node.call("stop", name);
   await node.call("answer", "decided");
-  for (const name of names) assert.equal(await node.finish(name), "MK_CANCELLED", name);
+  for (const name of names) assert.equal(await node.finish(name), name === "catches" ? "caught" : "MK_CANCELLED", name);
   await node.kill();
 });
 
 for (const [writer, end] of [
-  ["0.7.0", ["rejected", "rejected"]],
+  ["0.7.0", ["rejected", "fulfilled"]],
   ["0.8.0", "MK_CANCELLED"],
 ] as const)
   test(`a join that ${writer} has cancelled ends as that release has decided`, async () => {
     const node = await run(olderData("cancelled-joins", writer));
+    await node.call("answer", "stored");
     assert.deepEqual(await node.finish("stored"), end);
     await node.kill();
   });
@@ -131,7 +132,7 @@ const replay = `
 import { readFileSync } from "node:fs";
 import { startSystem } from "maceken/testing";
 import { planApp } from "./plan-runner.ts";
-await using system = await startSystem({ shop: planApp("0.9") });
+await using system = await startSystem({ shop: planApp });
 for (const [id, { plan, draws }] of JSON.parse(readFileSync("plans.json", "utf8")).entries()) {
   const runner = system.client("shop/plans")(String(id));
   await runner.start(plan);

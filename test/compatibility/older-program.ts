@@ -85,7 +85,7 @@ export class Desk extends Service {
   tick() { this.ticks++; }
   ticked() { return this.ticks; }
   begin() {
-    this.turn.every(this.tick, { period: 200, name: "often" });
+    this.turn.every(this.tick, { periodMs: 200, name: "often" });
     for (const number of [1, 2, 3]) void this.send(number);
     for (const key of ["first", "second"]) void this.askDepot(key);
     void this.buy();
@@ -116,12 +116,13 @@ export class Desk extends Service {
   }
   async join() {
     try {
-      const results = await Promise.allSettled([this.cleanUp(), this.turn.sleep("90 d")]);
+      const results = await Promise.allSettled([this.cleanUp(), this.nap()]);
       this.note("join " + results.map(({ status }) => status));
     } catch (error) {
       this.note("join " + error.code);
     }
   }
+  async nap() { await this.turn.sleep("90 d"); }
   async cleanUp() {
     try { await this.turn.sleep("90 d"); } finally { await this.gate("clean-up"); }
   }

@@ -36,7 +36,11 @@ test("waits of 0.7.0 beside newer ones", async () => {
   const json = async (command: string, ...args: string[]) => JSON.parse((await run(command, ...args, "--json")).stdout);
 
   const [{ id }] = await json("calls ls");
-  assert.deepEqual(await json("calls cancel", "99999", String(id)), { cancelled: [id], ended: [99999] });
+  assert.deepEqual(await json("calls cancel", "99999", String(id)), {
+    cancelled: [id],
+    ended: [99999],
+    running: false,
+  });
 
   // In development, idle keys fall asleep at once.
   newest.env["NODE_ENV"] = "development";

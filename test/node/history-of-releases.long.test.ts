@@ -13,18 +13,19 @@ import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("history");
 
-const program = (services: string): string => `import { app, Service } from "maceken";
+const program = (services: string, version = 2): string => `import { app, Service } from "maceken";
 export class Customers extends Service {
   static readonly messages = { put: true, remove: true };
   names = new Map();
   put(id, name) { this.names.set(id, name); }
   remove(id) { this.names.delete(id); }
 }
-export default app({ version: 2 }).${services};`;
+export default app({ version: ${version} }).${services};`;
 
 const newest = new Installation("newest", "0.1.0");
 writeFiles(newest.directory, {
   "shop.ts": program('service("customers", () => new Customers())'),
+  "first.ts": program('service("customers", () => new Customers())', 1),
   "keyed.ts": program('keyed("shops/:id", Customers, { wasUnnamed: true }).http({ exactPaths: false })'),
 });
 
@@ -98,7 +99,7 @@ test("a node of 0.2.0 with its log in PostgreSQL keeps none after it was taken o
   const options = ["--log", `${server.url}?copies=1`];
   const shop: Shop = { app: "shop.ts", data: undefined, options, place: ["shop", ...options] };
   await maceken("restore", olderData("deleted-customer", "0.2.0"), ...shop.place);
-  await runBriefly(shop);
-  await newest.node(shop.app, "shop", undefined, ...options);
+  await runBriefly({ ...shop, app: "first.ts" });
+  await newest.node("first.ts", "shop", undefined, ...options);
   await assertKept(false, shop, "--take-over");
 });

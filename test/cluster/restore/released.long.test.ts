@@ -31,8 +31,8 @@ if (what === "finish") {
   const look = () => Promise.all(keys.map(async (key) => ({ ...(await ask(key, "look")), hooks: undefined })));
   // A held call waits for an operator.
   const own = (all) => all.map((each) => ({ ...each, journal: each.journal.filter((line) => !line.startsWith("fragile")) }));
-  // After a move, the call to the absent node stays open.
-  const due = data.endsWith("moved") ? ${entries - 2} : ${entries - 1};
+  // The call to the absent node stays open.
+  const due = ${entries - 2};
   const deadline = Date.now() + 120_000;
   while (own(await look()).some(({ journal }) => journal.length < due)) {
     if (Date.now() > deadline) throw new Error("the work does not end: " + JSON.stringify(await look()));
@@ -71,7 +71,7 @@ for (const writer of writersOf("accounts"))
     assert.match(whole.stdout, /"sum":11,"first":77/, whole.stderr);
     assert.deepEqual(await run("finish", "parts", "4"), whole);
     const moved = await run("finish", "moved");
-    assert.equal(moved.stdout, whole.stdout.replaceAll('"absent MK_PEER_LOST",', ""), moved.stderr);
+    assert.equal(moved.stdout, whole.stdout, moved.stderr);
   });
 
 test("data without keys are refused", async () => {
