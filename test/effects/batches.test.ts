@@ -164,12 +164,15 @@ test("an effect whose loop asks for nothing for a minute ends, and goes on behin
   assert.deepEqual(abandoned, ["stream key unread"]);
 });
 
-test("an effect that is silent for long is not ended while its loop waits", async () => {
-  const { ask, advance, got } = streamOf(async function* (_, sleep) {
-    yield 1;
-    await sleep(600_000);
-    yield 2;
-  });
+test("an effect without a time limit that is silent for long is not ended while its loop waits", async () => {
+  const { ask, advance, got } = streamOf(
+    async function* (_, sleep) {
+      yield 1;
+      await sleep(600_000);
+      yield 2;
+    },
+    { timeoutMs: Infinity },
+  );
   await ask();
   await advance(30_000);
   await ask();

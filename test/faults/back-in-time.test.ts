@@ -351,7 +351,8 @@ describe("a new incarnation", () => {
         const { test, a, b } = both;
         flows(both, "first");
         b.call("desk.ask", ["a", "keep", "of b"]);
-        test.pass(2_500);
+        test.pass(500);
+        tell(both, a, b, "records the acknowledgement");
         if (snapshots) test.world.takeSnapshot(b.node);
         const backup = test.world.copyDisk(b.node);
         // The backup lacks the answer to one call, and the request of the other.

@@ -28,14 +28,24 @@ test("after a failed upgrade, other keys are still written without waking, and s
   );
 });
 
-for (const [shortageMs, meanwhile] of [
-  [2_000, "MK_HELD_BACK"],
-  [60_000, [101]],
+/** The only list has the field that the upgrade writes in its group, so it is rebuilt at once, without a sample. */
+const onlyRebuilt: Edit[] = [
+  ["byCode:", "// byCode:"],
+  ["inOrder:", "// inOrder:"],
+  ["group: [0]", "group: [0 * bill.rank]"],
+];
+
+for (const [during, edits, shortageMs, meanwhile] of [
+  ["a rebuild", onlyRebuilt, 2_000, "no answer"],
+  ["a rebuild", onlyRebuilt, 60_000, [101]],
+  ["a sample", [], 2_000, "no answer"],
+  ["a sample", [], 60_000, [101]],
 ] as const)
-  test(`a key whose upgrade meets a shortage of memory for ${shortageMs} ms is in its lists afterwards`, (t) => {
+  test(`a key whose upgrade in ${during} meets a shortage of memory for ${shortageMs} ms is in its lists afterwards`, (t) => {
     const { node, setting, deploy, call } = sleepingFirms(
       t,
       { a: 9 },
+      ...edits,
       ["let codeOf", "const office = { log: [] }; let codeOf"],
       ["this.rank = code;", "this.rank = code; this.office = office;"],
       ['.keyed("firms/:firm"', '.service("desk", () => new Desk()).keyed("firms/:firm"'],
@@ -46,7 +56,7 @@ for (const [shortageMs, meanwhile] of [
     );
     let hasRoom = false;
     setting.memory = { checkEveryBytes: Infinity, check: () => enoughMemory, hasRoomFor: () => hasRoom, loaded() {} };
-    deploy(...upgraded("this.rank += 0; if (this.code === 100) office.log.push(...Array(2_000).fill(1));"));
+    deploy(...upgraded("this.rank += 0; if (this.code === 100) this.office.log.push(...Array(2_000).fill(1));"));
     node.pass(shortageMs);
     const outcome = node.ask("firms.--a.lowest", [0]);
     node.settle();
@@ -54,6 +64,7 @@ for (const [shortageMs, meanwhile] of [
     hasRoom = true;
     node.pass(6_000);
     assert.deepEqual([call("lowest", 0), countDueKeys(node.kernel.state), early], [[100], 0, meanwhile]);
+    if (early === "no answer") assert.deepEqual(shown(outcome()), [100]);
   });
 
 /** The group of `inOrder` names the field that the upgrade writes, so the list is rebuilt. */
