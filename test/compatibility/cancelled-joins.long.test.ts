@@ -79,10 +79,11 @@ test("joins that 0.7.0 has suspended throw once their operands have cleaned up",
 
   const node = await run(data);
   assert.equal(await node.finish("stopped"), "MK_CANCELLED");
-  const names = ["any", "throws", "catches", "decided"];
-  for (const name of names) await node.call("stop", name);
+  // A helper that catches the cancellation has handled it.
+  const ends = { any: "MK_CANCELLED", throws: "MK_CANCELLED", catches: "caught", decided: "answer" };
+  for (const name of Object.keys(ends)) await node.call("stop", name);
   await node.call("answer", "decided");
-  for (const name of names) assert.equal(await node.finish(name), name === "catches" ? "caught" : "MK_CANCELLED", name);
+  for (const [name, end] of Object.entries(ends)) assert.equal(await node.finish(name), end, name);
   await node.kill();
 });
 

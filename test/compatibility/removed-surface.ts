@@ -4,6 +4,7 @@
 export const removedOnPurpose: readonly RegExp[] = [
   /^maceken frames\b(?!.*--json: )/,
   /^maceken \w+ --(?:cores|drain-frames|take-back|without-ken)$/,
+  /: EarlierHttpOptions\b/,
   /\.(?:deferReply|drainFrames|spacingMs|takeBack)$/,
 ];
 

@@ -144,7 +144,13 @@ async function fieldsAtRest(data: string, archive: string): Promise<string[]> {
 
 /** Metrics, what probes are told, and what commands say of a node that runs. */
 async function running(data: string): Promise<string[]> {
-  await using node = await startNode({ app: everythingApp, name: "everything", data, http: "127.0.0.1:0" });
+  await using node = await startNode({
+    app: everythingApp,
+    name: "everything",
+    data,
+    http: "127.0.0.1:0",
+    effectGraceMs: 0,
+  });
   const url = `http://127.0.0.1:${node.address.http!.port}`;
   const metrics = await (await fetch(`${url}/metrics`)).text();
   const probes = await Promise.all(

@@ -177,7 +177,13 @@ for (const release of releases()) {
   test(`data of ${release.version}: started by the program that wrote it, twice, over a snapshot of its own`, async () => {
     const data = copyOf(release);
     for (const run of [1, 2]) {
-      const { node } = await started(everythingApp, { name: "everything", data, peers: { peer: null }, keepAnswers });
+      const { node } = await started(everythingApp, {
+        name: "everything",
+        data,
+        peers: { peer: null },
+        keepAnswers,
+        effectGraceMs: 0,
+      });
       const { submit, snapshot, kernel } = nodeInternals(node);
       const service = kernel.view.state.services.get("everything") as any;
       compare(service.values);

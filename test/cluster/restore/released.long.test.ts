@@ -29,9 +29,8 @@ const ask = async (key, method, ...args) => {
 if (what === "finish") {
   for (const key of keys) await ask(key, "release");
   const look = () => Promise.all(keys.map(async (key) => ({ ...(await ask(key, "look")), hooks: undefined })));
-  // A held call waits for an operator.
-  const own = (all) => all.map((each) => ({ ...each, journal: each.journal.filter((line) => !line.startsWith("fragile")) }));
-  // The call to the absent node stays open.
+  // A held call waits for an operator, and the call to the absent node for that node.
+  const own = (all) => all.map((each) => ({ ...each, journal: each.journal.filter((line) => !/^(?:fragile|absent)/.test(line)) }));
   const due = ${entries - 2};
   const deadline = Date.now() + 120_000;
   while (own(await look()).some(({ journal }) => journal.length < due)) {
@@ -39,6 +38,7 @@ if (what === "finish") {
     await delay(20);
   }
   console.log(JSON.stringify([own(await look()), world.effects.toSorted()]));
+  console.error((await look()).flatMap(({ journal }) => journal.filter((line) => line.startsWith("absent")))[0] ?? "open");
 }
 process.kill(process.pid, "SIGKILL");
 `;
@@ -69,9 +69,10 @@ for (const writer of writersOf("accounts"))
     newest.env["IS_OPEN"] = "1";
     const whole = await run("finish", "whole");
     assert.match(whole.stdout, /"sum":11,"first":77/, whole.stderr);
-    assert.deepEqual(await run("finish", "parts", "4"), whole);
-    const moved = await run("finish", "moved");
-    assert.equal(moved.stdout, whole.stdout, moved.stderr);
+    assert.equal(whole.stderr, "open\n");
+    assert.deepEqual(await run("finish", "moved"), whole);
+    // A call does not outlast a restore that moves its key to another part.
+    assert.deepEqual(await run("finish", "parts", "4"), { ...whole, stderr: "absent MK_PEER_LOST\n" });
   });
 
 test("data without keys are refused", async () => {
