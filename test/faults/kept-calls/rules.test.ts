@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { idsOf, open } from "./pair.ts";
-import { trade, ways } from "./trade.ts";
+import { ways } from "./trade.ts";
 import { partOf } from "maceken";
 import { WaitingReplies } from "#maceken/turn/running/waiting-replies.js";
 

@@ -77,10 +77,7 @@ test("digits in a string are no number", async () => {
   const digits = { parts: "4" };
   app({ version: 1, defaults: noDefaults, ...digits });
   const options = { ...digits, name: "shop", data: join(root, "digits") };
-  await assert.rejects(
-    startNode({ ...options, app: shopWith() }),
-    /`parts` of the node must be a number/,
-  );
+  await assert.rejects(startNode({ ...options, app: shopWith() }), /`parts` of the node must be a number/);
   await using _ = await startNode({ ...options, app: shopWith() });
   assert.equal(existsSync(join(options.data, "part-0")), false);
 });
