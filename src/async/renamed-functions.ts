@@ -73,7 +73,7 @@ export function isReverted(record: StandInRecord): boolean {
   return functionsLike(record, frameClassEnding).some(({ hash }) => earlier.has(hash));
 }
 
-/** Undefined if the function never waits, or if a release before 0.6.0 has compiled it. */
+/** Undefined if the function never waits. */
 export function currentFlowOf(functions: readonly CurrentFunction[]): [FunctionFlow, FlowHints] | undefined {
   const texts = functions.find(({ facts }) => facts.details !== undefined)?.facts.details?.().flow;
   return texts && [JSON.parse(texts[0]) as FunctionFlow, JSON.parse(texts[1]) as FlowHints];

@@ -33,7 +33,7 @@ export function functionHashOf(structure: string): string {
 export type AwaitSite = readonly [at: number, key: string, text: string, ...fields: string[]];
 
 /**
- * What versions from 0.4.0 on also keep of an await. `number` is its position among the awaits of its function, as a
+ * What the log also keeps of an await, since 0.4.0. `number` is its position among the awaits of its function, as a
  * person would count them in the source. `call` is a hash of the call without its arguments, and `blocks` one of the
  * loops, functions and `try` blocks around it. The await is the `rank`th of `count` awaits that are equal in both.
  */
@@ -49,9 +49,7 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
-  /** The awaits whose errors a `catch` block gets. Absent in code that a release before 0.9.0 has compiled. */
-  readonly caught?: readonly number[];
-  /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses. Absent in code that a release before 0.6.0 has compiled. */
+  /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses.  */
   readonly flow?: readonly [flow: string, hints: string];
   /** The sites as earlier releases may have stored them, for which the spelling of keys counted. */
   readonly former?: readonly AwaitSite[];
@@ -73,7 +71,7 @@ export interface FunctionFlow {
   /** The other async methods of its class, and those of them that have the same text. */
   readonly siblings: readonly string[];
   readonly twins: readonly string[];
-  /** Absent before 0.7.0. They are no field of the points, because 0.6.0 compares those whole. */
+  /** Absent in what a release before 0.7.0 has stored.  */
   readonly actions?: FlowActions;
 }
 

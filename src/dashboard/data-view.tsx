@@ -47,7 +47,7 @@ function paramsOf({ kinds }: Overview, name: string): string[] {
   return Array.from(path.matchAll(/\/:([^/]+)/g), ([, param]) => param!);
 }
 
-/** The keys of `keyed(make)` have no kind, and are listed under the empty name. */
+/** Keys without a kind are listed under the empty name. */
 function tablesOf({ kinds = [], keys }: Overview): readonly KindFigures[] {
   const others = (keys ?? 0) - kinds.reduce((sum, kind) => sum + kind.keys, 0);
   return others > 0 || (keys !== undefined && kinds.length === 0)

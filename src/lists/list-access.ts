@@ -20,8 +20,7 @@ export function chooseList(
 function readerOf(turn: ActiveTurn): Reader {
   const { currentKey } = turn.entered;
   const name = currentKey === undefined ? turn.code.constructing : turn.knownName(currentKey);
-  if (name === undefined || !turn.keys!.isKeyed(name)) return "named";
-  return turn.keys!.kinds.keyOf(name) ?? "unnamed";
+  return (name === undefined ? undefined : turn.keys!.kinds.keyOf(name)) ?? "named";
 }
 
 /** Subclasses inherit lists, so several kinds may have the same one. */
@@ -36,7 +35,7 @@ function listFor(kinds: Kinds, definition: ListDefinition, reader: Reader, isUnd
     );
   const [list] = declared;
   if (list === undefined) throw listOfNoKind();
-  const who = reader === "named" ? "a named service" : reader === "unnamed" ? "a key" : `a key of ${reader.kind.path}`;
+  const who = reader === "named" ? "a named service" : `a key of ${reader.kind.path}`;
   if (list.isGlobal)
     throw listRefused(
       `${who} cannot read the global list ${list.id}`,
@@ -58,8 +57,8 @@ function declaredAs(kinds: Kinds, definition: ListDefinition): DeclaredList[] {
   return sameText.length > 0 ? sameText : alike.filter((list) => haveSameStamp(list.definition, definition));
 }
 
-/** Who reads a list: the key of a kind, a key of `keyed(make)`, or a named service. */
-type Reader = KindKey | "unnamed" | "named";
+/** Who reads a list: the key of a kind or a named service. */
+type Reader = KindKey | "named";
 
 /** The rule is the same in a node in one piece as in parts, so dividing a node breaks no program. */
 function mayRead(reader: Reader, { isGlobal, kind }: DeclaredList): boolean {

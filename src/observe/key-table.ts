@@ -25,7 +25,7 @@ import { pendingOfKey } from "./state/key-reports.ts";
 import type { PendingReport } from "./state/pending.ts";
 
 export interface KeyTableQuery {
-  /** Empty for the keys of `keyed(make)`. */
+  /** Empty for keys without a kind. */
   readonly kind: string;
   /** The first parameter, for a kind below an owner. */
   readonly owner?: string | undefined;

@@ -36,7 +36,7 @@ export interface AskedMessage<Native = any> {
   readonly service: string;
   /** The key of a keyed service. For a kind it is the first parameter of the path, so one check covers an owner and all keys below it. */
   readonly key?: string;
-  /** The kind of the key, such as "tickets". Undefined for named services and for `keyed(make)`. */
+  /** The kind of the key, such as "tickets". Undefined for named services . */
   readonly kind?: string;
   /** The decoded parameters of the kind's path, such as `{ org: "acme", id: "17" }`. */
   readonly params?: Readonly<Record<string, string>>;
@@ -96,7 +96,7 @@ export interface HttpOptions<U> {
    * Serves a description of all messages at `/openapi.json`. Default false.
    *
    * The document has `POST /SERVICE/METHOD` for each message that `from` opens to HTTP, with `Idempotency-Key` and the errors; for keyed services,
-   * `/orgs/{org}/METHOD` or `/{key}/METHOD`. A message with `readOnly` also has `GET`, for one answer or a stream of events, whose `args` is a JSON text. Without the
+   * `/orgs/{org}/METHOD` . A message with `readOnly` also has `GET`, for one answer or a stream of events, whose `args` is a JSON text. Without the
    * schemas `args` and `answer`, any array and any answer are allowed. A Date is described as its text, and undefined as null.
    *
    * Zod 4, ArkType and all libraries with Standard JSON Schema are described; for Valibot, install `@valibot/to-json-schema`. Other schemas get
@@ -122,8 +122,6 @@ export interface OpenApiOptions {
   readonly public?: boolean | undefined;
   /** The ways to log in, as OpenAPI writes them: `{ key: { type: "apiKey", in: "header", name: "x-key" } }`. Default with `authenticate`: a bearer token. */
   readonly securitySchemes?: Readonly<Record<string, object>> | undefined;
-  /** A valid key for `keyed(make)`. While there is no such service, one is made in memory to find its messages. Default "1". */
-  readonly exampleKey?: string | undefined;
 }
 
 const openApiTypes: Readonly<Record<string, string>> = {
@@ -131,7 +129,6 @@ const openApiTypes: Readonly<Record<string, string>> = {
   description: "string",
   public: "boolean",
   securitySchemes: "object",
-  exampleKey: "string",
 };
 
 /** Undefined if the app serves no document. */

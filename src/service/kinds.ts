@@ -31,7 +31,10 @@ export interface KindOptions {
    * keep working, over HTTP unless the app has `exactPaths`. `authenticate` always gets the present one. The kinds below a renamed owner need no option.
    */
   readonly was?: string | readonly string[] | undefined;
-  /** This is the kind that `keyed(make)` had. Its keys keep their stored names, their addresses, and the route `/KEY/method`. */
+  /**
+   * For data that have keys without a kind, as `keyed(make)` has stored them: they become the keys of this kind. They keep their stored
+   * names and their addresses, and with `exactPaths: false` the route `/KEY/method`. Never remove the option again.
+   */
   readonly wasUnnamed?: true | undefined;
   /** Whether idle keys move to disk when memory gets short. Default: true. */
   readonly sleep?: boolean | undefined;
@@ -210,18 +213,12 @@ export class Kinds {
   }
 
   /** Errors: MK_SERVICE_INVALID if a route or an address could mean a kind and something else of the app. */
-  requireFreeNames(services: readonly string[], basePath: string | undefined, hasFactory: boolean): void {
-    for (const [name, { name: present, path, wasUnnamed }] of this.#byAnyName) {
+  requireFreeNames(services: readonly string[], basePath: string | undefined): void {
+    for (const [name, { name: present, path }] of this.#byAnyName) {
       const how = name === present ? "" : `was called ${name}, and so `;
       if (services.includes(name)) throw invalid(path, `${how}has the name of a service`, "Rename one of them.");
       if (basePath?.split("/")[1] === name)
         throw invalid(path, `${how}begins like the base path ${basePath}`, "Rename one of them.");
-      if (wasUnnamed && hasFactory)
-        throw invalid(
-          path,
-          "has `wasUnnamed`, and the app still has keyed(make)",
-          "Remove keyed(make): the kind replaces it.",
-        );
     }
   }
 
@@ -244,7 +241,7 @@ export class Kinds {
       });
     }
     const [first, second] = params;
-    // `keyed(make)` takes the empty text as a key.
+    // Keys that were stored without a kind may be empty.
     if (kind.wasUnnamed && first === "") return nameOfKey(first)!;
     const top = (kind.owner ?? kind).storedAs;
     const name = top + pathSeparator + escapeSegment(top, first);

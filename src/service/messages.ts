@@ -10,7 +10,6 @@ import type { Watch } from "./aspect.ts";
 // biome-ignore lint: `any` is what makes a function type accept every function.
 type AnyFunction = (...args: any[]) => any;
 declare const replyBrand: unique symbol;
-declare const deferredBrand: unique symbol;
 declare const served: unique symbol;
 
 /**
@@ -26,37 +25,25 @@ export interface Reply<out R> extends PromiseLike<R> {
 }
 
 /**
- * An answer that is given in a later turn. `this.turn.deferReply()` creates it; the handler stores it and returns it.
- * It cannot be awaited. New code uses `this.turn.event()` instead, and gives its field the type `DurableEvent`.
- * @example
- * const answer: Deferred<string> = this.turn.deferReply<string>();
- * this.waiting.set("ann", answer); // a later turn calls answer.resolve("done")
- * return answer;
- */
-export interface Deferred<in out R> {
-  readonly [deferredBrand]: R;
-  /** Answers the caller. Throws MK_DEFERRED_SETTLED if there already was an answer, and MK_VALUE_NOT_SENDABLE if a message cannot carry the value. */
-  resolve(value: R): void;
-  /** Answers the caller with an error: a Rejection for a refusal. Throws MK_DEFERRED_SETTLED if there already was an answer. */
-  reject(error: Error): void;
-}
-
-/**
- * An event of `this.turn.event()`. One handler awaits it or passes it to `within`, and another resolves or rejects it.
+ * An event of `this.turn.event()`. One handler awaits it, returns it or passes it to `within`, and another resolves or rejects it.
  * @example
  * const approval: DurableEvent<string> = this.turn.event<string>();
  * this.waiting.set("ann", approval); // a later turn calls approval.resolve("ben")
  * console.log(await this.turn.within("3 d", approval));
  */
-export type DurableEvent<R = void> = Reply<R> & Deferred<R>;
+export interface DurableEvent<in out R = void> extends Reply<R> {
+  /** Throws MK_DEFERRED_SETTLED if the event has happened already, and MK_VALUE_NOT_SENDABLE if a message cannot carry the value. */
+  resolve(value: R): void;
+  /** Settles the event with an error: a Rejection for a refusal. Throws MK_DEFERRED_SETTLED if it has happened already. */
+  reject(error: Error): void;
+}
 
 /**
- * The type of the answer of a handler that is declared to return R: a deferred, forwarded or awaited answer counts as
+ * The type of the answer of a handler that is declared to return R: a forwarded or awaited answer counts as
  * its value.
  * @group Supporting types
  */
-export type Answer<R> =
-  R extends Deferred<infer D> ? D : R extends Reply<infer D> ? D : R extends PromiseLike<infer D> ? Answer<D> : R;
+export type Answer<R> = R extends Reply<infer D> ? D : R extends PromiseLike<infer D> ? Answer<D> : R;
 
 type Reserved = "address" | "turn" | "then" | "toJSON" | "born" | "restarted" | "upgraded" | "constructor";
 /**
@@ -110,7 +97,7 @@ export type Client<T> = { readonly [K in keyof T]: K extends Reserved ? unknown 
  * }
  */
 export type Serves<T> = {
-  [K in keyof T]: T[K] extends (...args: infer A) => infer R ? (...args: A) => R | Deferred<R> | PromiseLike<R> : T[K];
+  [K in keyof T]: T[K] extends (...args: infer A) => infer R ? (...args: A) => R | PromiseLike<R> : T[K];
 };
 
 type Schemas<A extends readonly unknown[]> = { readonly [I in keyof A]: StandardSchemaV1<unknown, A[I]> };

@@ -85,7 +85,7 @@ export function ref<K extends KindParams, T extends Service<any, any>>(
   ...key: NoInfer<K>
 ): Ref<T>;
 /**
- * A reference to the service of a key, on a node whose app has `keyed(make)`. Any text is a key. Throws MK_ADDRESS_INVALID if it has more than 512
+ * A reference to the service of a key, on a node whose kind has `wasUnnamed`. Any text is a key. Throws MK_ADDRESS_INVALID if it has more than 512
  * UTF-16 code units.
  * @example
  * const cart = ref<Cart>("carts", "ann");

@@ -105,7 +105,7 @@ export interface SystemOptions<A> {
    * In how many parts nodes with keyed services run: a power of two up to 64. Default: as the world or the data of `from` have it, otherwise 1. With 2, a
    * test finds out whether a service counts on an order between keys; `partOf` says which keys are in different parts.
    * @example
-   * const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
+   * const carts = app({ version: 1 }).keyed("carts/:customer", Cart);
    * await startSystem({ carts }, { parts: { carts: 2 } });
    */
   readonly parts?: { readonly [N in keyof A]?: N extends KeyedNodes<A> ? number : never } | undefined;
@@ -234,7 +234,7 @@ export interface System<A extends Apps> extends AsyncDisposable {
    * Moves the part that has this key to another machine: it stops cleanly and starts again with its data, so `restarted` runs and volatile fields begin
    * again. Other parts go on, and no time passes. A node in one piece moves as a whole. For a kind, `key` is the first parameter of the path.
    * @example
-   * const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
+   * const carts = app({ version: 1 }).keyed("carts/:customer", Cart);
    * await using system = await startSystem({ carts }, { parts: { carts: 2 } });
    * await system.move("carts", "ann");
    */

@@ -6,7 +6,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
-import { forEachChild, isClass, keyName, namesIn, type Node } from "../../compile/text/ast.ts";
+import { forEachChild, isClass, keyName, type Node } from "../../compile/text/ast.ts";
 import { Declarations } from "../../compile/text/declarations.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
 import { unknownShape, type ValueShape } from "./shapes.ts";
@@ -131,14 +131,6 @@ export class Sources {
     );
     return definition?.["value"];
   }
-}
-
-/** The name of a function's first parameter, or an empty string if it has none. */
-export function firstParameterName(implementation: (...args: never[]) => unknown): string {
-  const declarations = new Declarations();
-  declarations.add("function.js", `const implementation = ${String(implementation)}`);
-  const first: Node | undefined = declarations.topLevel("implementation")?.["params"]?.[0];
-  return first === undefined ? "" : (namesIn(first)[0]?.["name"] ?? "");
 }
 
 function constantNamesOf(module: Node): string[] {

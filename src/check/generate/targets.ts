@@ -1,8 +1,8 @@
 /**
- * Decides which services a generated model calls, and with which keys. A target is one named service, one kind of keys, or all keys
- * of `keyed(make)`. No other file of this folder knows how keys become the names of services.
+ * Decides which services a generated model calls, and with which keys. A target is one named service, or one kind of keys.
+ * No other file of this folder knows how keys become the names of services.
  */
-import { maxKeyLength, nameOfKey } from "../../base/service-key.ts";
+import { maxKeyLength } from "../../base/service-key.ts";
 import { AppDefinition } from "../../service/app.ts";
 import type { KindDefinition, KindKey } from "../../service/kinds.ts";
 import { entryOf } from "../../service/message-table.ts";
@@ -11,7 +11,6 @@ import { classOfService } from "../../service/service-class.ts";
 import { servicesCalled } from "../../sim/world/keys-of-kinds.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { firstParameterName } from "./sources.ts";
 import { type Hints, noHints, type SeenValue, stringsFor } from "./values.ts";
 import { Workbench } from "./workbench.ts";
 
@@ -21,11 +20,6 @@ export interface CallTarget {
   /** The name of the service. For keys, it is their path with a star in place of each parameter. */
   readonly label: string;
   readonly type: ServiceClass;
-  /**
-   * For keys, the name of their last parameter. Values for a key are chosen by this name, as for a parameter of a
-   * method.
-   */
-  readonly parameter?: string;
   readonly kind?: KindDefinition;
 }
 
@@ -37,22 +31,9 @@ const maxExistingKeys = 2;
 export function targetsOf(node: string, app: AppDefinition): CallTarget[] {
   const ofKinds = Array.from(app.kinds.all.values(), (kind): CallTarget => {
     const label = kind.path.replaceAll(/:[^/]+/g, "*");
-    return { node, app, label, type: kind.type, parameter: kind.params.at(-1)!, kind };
+    return { node, app, label, type: kind.type, kind };
   });
-  return [...targetsWithoutKind(node, app), ...ofKinds];
-}
-
-function targetsWithoutKind(node: string, app: AppDefinition): CallTarget[] {
-  const { perKey, factories, effects } = app;
-  if (perKey === undefined) return classesOf(node, app).map(([label, type]) => ({ node, app, label, type }));
-  // A keyed service does not exist before its first call. To learn its class, one is created as a named service.
-  let key = "a";
-  while (factories.has(key)) key += "a";
-  const withExample = new AppDefinition(app, new Map([...factories, [key, () => perKey(key)]]), effects);
-  const parameter = firstParameterName(perKey);
-  return classesOf(node, withExample).map(([name, type]) =>
-    factories.has(name) ? { node, app, label: name, type } : { node, app, label: "*", type, parameter },
-  );
+  return [...classesOf(node, app).map(([label, type]) => ({ node, app, label, type })), ...ofKinds];
 }
 
 function classesOf(node: string, app: AppDefinition): [service: string, type: ServiceClass][] {
@@ -81,16 +62,11 @@ export function keysAsHints(state: NodeState, app: AppDefinition): SeenValue[] {
  * The names of the services to call, the most promising first. `hints` has strings that are worth trying as keys
  * (values.ts). `state` is that of the target's node.
  */
-export function servicesToCall({ app, label, parameter, kind }: CallTarget, hints: Hints, state: NodeState): string[] {
-  if (parameter === undefined) return [label];
-  const stringsOf = (name: string): string[] => stringsFor(name, { ...hints, literals: [] });
-  if (kind === undefined)
-    return stringsOf(parameter)
-      .filter((key) => !app.factories.has(key))
-      .slice(0, maxKeys)
-      .flatMap((key) => nameOfKey(key) ?? []);
+export function servicesToCall({ app, label, kind }: CallTarget, hints: Hints, state: NodeState): string[] {
+  if (kind === undefined) return [label];
   const existing = existingKeys(state, app, kind).slice(0, maxExistingKeys);
-  const fresh = stringsOf(parameter).filter((each) => each !== "");
+  // Values for a key are chosen by the name of its last parameter, as for a parameter of a method.
+  const fresh = stringsFor(kind.params.at(-1)!, { ...hints, literals: [] }).filter((each) => each !== "");
   const owners = kind.owner === undefined ? [[]] : ownersToUse(state, app, kind);
   const keys = [...existing, ...owners.flatMap((owner) => fresh.map((last) => ({ kind, params: [...owner, last] })))];
   return [...new Set(keys.map((key) => app.kinds.nameOf(key)))].slice(0, maxKeys);
@@ -116,10 +92,9 @@ function mustBeCreated({ type }: KindDefinition): boolean {
   return Object.keys(type.messages ?? {}).some((method) => entryOf(type, method)?.creates === true);
 }
 
-export function isTargetOf({ node, app, label, parameter, kind }: CallTarget, call: ClientCall): boolean {
+export function isTargetOf({ node, app, label, kind }: CallTarget, call: ClientCall): boolean {
   if (call.node !== node) return false;
-  if (parameter === undefined) return call.service === label;
-  return app.isKeyed(call.service) && app.kinds.keyOf(call.service)?.kind === kind;
+  return kind === undefined ? call.service === label : app.kinds.keyOf(call.service)?.kind === kind;
 }
 
 /** The values that choose the service of a call: the parameters of its path, or else its name. */
@@ -129,21 +104,18 @@ export function valuesOfKey({ app }: CallTarget, { service }: ClientCall): reado
 
 /** The key that a call addresses, or its last parameter. Undefined if the target is a named service. */
 export function keyOfCall(target: CallTarget, call: ClientCall): SeenValue | undefined {
-  const { parameter } = target;
-  return parameter === undefined ? undefined : { where: parameter, value: valuesOfKey(target, call).at(-1) };
+  return target.kind && { where: target.kind.params.at(-1)!, value: valuesOfKey(target, call).at(-1) };
 }
 
 /** The same call with another value in place of `keyOfCall`, or undefined if that is no key. A call of a named service stays as it is. */
 export function callWithKey(target: CallTarget, call: ClientCall, key: string): ClientCall | undefined {
-  const { app, parameter, kind } = target;
-  if (parameter === undefined) return call;
-  if (kind === undefined)
-    return app.factories.has(key) ? undefined : { ...call, service: nameOfKey(key) ?? call.service };
+  const { app, kind } = target;
+  if (kind === undefined) return call;
   if (key === "" || key.length > maxKeyLength) return undefined;
   return { ...call, service: app.kinds.nameOf({ kind, params: valuesOfKey(target, call).with(-1, key) }) };
 }
 
 /** Removes the key from the name of a column (facts.ts), so that the same change under two keys counts as one behaviour. */
-export function columnWithoutKey({ app, parameter }: CallTarget, column: string): string {
-  return parameter === undefined && app.kinds.all.size === 0 ? column : column.replace(/\/[^.]*/, "");
+export function columnWithoutKey({ app }: CallTarget, column: string): string {
+  return app.kinds.all.size === 0 ? column : column.replace(/\/[^.]*/, "");
 }

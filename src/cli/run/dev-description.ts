@@ -54,9 +54,6 @@ function exampleCalls(
     const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");
     return postCommand(`[${args}]`, `${base}/${service}/${method}`);
   };
-  // The services of `keyed(make)` do not exist before they are used, so only the sources show their class.
-  const keyed = /\bnew ([\w$]+)/.exec(String(app.perKey))?.[1] ?? "";
-  const ofKeys = declarations.messagesOf(keyed).map((method) => call("KEY", keyed, method));
   const ofNames = [...services].flatMap(([name, service]) => {
     const type = classOfService(service);
     return httpMessagesOf(type).map(([method]) => call(name, type.name, method));
@@ -67,5 +64,5 @@ function exampleCalls(
     const messages = httpMessagesOf(type).sort(([, a], [, b]) => Number(b.creates ?? 0) - Number(a.creates ?? 0));
     return messages.map(([method]) => call(example, type.name, method));
   });
-  return [...ofNames, ...ofKinds, ...ofKeys];
+  return [...ofNames, ...ofKinds];
 }

@@ -19,7 +19,6 @@ export const command: CommandSpec = {
   options: {
     out: { type: "string", value: "FILE", help: "write the document to this file" },
     server: { type: "string", value: "URL", help: "where clients reach the node; default: the app's basePath, or /" },
-    key: { type: "string", value: "KEY", help: "a valid service key, if the app's keyed services refuse the key 1" },
   },
   example: "maceken openapi shop.ts --server https://shop.example/api --out openapi.json",
   run,
@@ -28,7 +27,7 @@ export const command: CommandSpec = {
 async function run({ arguments: given, values }: CommandInput): Promise<number> {
   const file = given["FILE"]!;
   const app = await loadApp(file);
-  const { at, warnings } = describe(app, classesOfApp(app, "node", values["key"]), parse(file).name);
+  const { at, warnings } = describe(app, classesOfApp(app, "node"), parse(file).name);
   const document = at(values["server"]?.replace(/(?<=.)\/$/, "") ?? app.httpOptions?.basePath ?? "/");
   for (const warning of warnings) console.error(`warning: ${visibleText(warning)}`);
   const out = values["out"];

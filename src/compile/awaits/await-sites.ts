@@ -2,7 +2,7 @@
  * Describes each await of an async function, so that a call that is suspended there can resume in a later version of
  * the function (async/moved-frames.ts). A description says what is awaited, which loops and `try` blocks enclose it,
  * and what the frame's fields hold. Positions, white space and `if` statements are ignored. The descriptions have no
- * influence on the compiled steps. Releases read them after a rollback, so they never change; function-flow.ts adds to them.
+ * influence on the compiled steps. Stored calls are found by them, so they never change; function-flow.ts adds to them.
  *
  * A *frame* is the stored state of one call. A *slot* is a variable or temporary of the compiled function
  * (step-text.ts), and becomes a field of the frame. base/frame-class.ts explains the notation of the descriptions.

@@ -56,7 +56,6 @@ class StepPrinter {
   readonly #sites: AwaitSite[] = [];
   readonly #formerSites = new Map<string, AwaitSite>();
   readonly #calls: AwaitCall[] = [];
-  readonly #caught: number[] = [];
   readonly #resumePoints: ResumePoint[] = [];
   #usesLoop = false;
   #usesHandlers = false;
@@ -105,7 +104,6 @@ class StepPrinter {
     );
     return {
       calls: this.#calls,
-      caught: this.#caught,
       ...(this.#formerSites.size === 0 ? {} : { former: [...this.#formerSites.values()] }),
       ...(temporaries.length === 0 ? {} : { temporaries: Object.fromEntries(temporaries) }),
     };
@@ -128,7 +126,6 @@ class StepPrinter {
       if (!this.#flow.reached.has(at)) return;
       const { kind, to } = instruction;
       if (kind === "wait") this.#waits.push([count + 1, instruction.awaits!.start, instruction.isInBlock]);
-      if (kind === "wait" && instruction.isCaught) this.#caught.push(count + 1);
       if (kind === "wait" || (kind === "label" && used.has(to!))) this.#numbers.set(to!, ++count);
     });
     this.#usesHandlers = this.#writer.instructions.some(

@@ -77,8 +77,6 @@ export interface Instruction {
   readonly isClosing: boolean;
   /** Whether the instruction is inside a `catch` or `finally` block. */
   readonly isInBlock: boolean;
-  /** Whether the instruction is inside a `try` block that has a `catch` block. */
-  readonly isCaught: boolean;
 }
 
 /** The slots whose value the text reads. */

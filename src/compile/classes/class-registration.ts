@@ -8,6 +8,7 @@
  * compiler keeps a private field (side-tables.ts). A class's *note* has its original names, if it is in a bundle
  * (restore-names.ts).
  */
+import { contractVersion } from "../../base/compiler-contract.ts";
 import { upgradedInfoOf } from "../lists/upgraded-accesses.ts";
 import { bare, isFunction, keyName, type Node, privateMembers, type TextRange } from "../text/ast.ts";
 import { FlatText } from "../text/flat-text.ts";
@@ -101,7 +102,7 @@ export class ClassRegistration {
     const source = JSON.stringify(`bundled:${note.source}`);
     const begin =
       note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),{file:${source},load:${this.#load}});`;
-    block.text = `static{${begin}${state.use("r")}(this,${JSON.stringify(name)}${info === undefined ? "" : `,${info}`});${staticText}}`;
+    block.text = `static{${begin}${state.use("r")}(this,${JSON.stringify(name)},${info ?? "void 0"},${contractVersion});${staticText}}`;
   }
 
   #contentsOf(definition: Node, names: ClassName, note: ClassNote): ClassContents {

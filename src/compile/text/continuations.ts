@@ -55,8 +55,6 @@ export interface MethodCall {
   readonly added: readonly Node[];
   /** The added arguments as code on one line. */
   readonly addedText: string;
-  /** Why the method will not get the arguments that the text shows. */
-  readonly flaw?: string;
 }
 
 /** The argument of a call that is a continuation, as it is written. */
@@ -142,12 +140,9 @@ function callIn(code: string, written: Node, { service, given, taker }: Continua
   if (typeof call === "string") return call;
   const takesAll = given === undefined || given === params.length || params.at(-1)?.type === "RestElement";
   if (takesAll || call.added.length === 0) return call;
-  const flaw =
-    taker === "when" && params.length === 0
-      ? "the method gets the outcome as its first argument, so the function must pass that on"
-      : "it must pass on exactly the arguments that it is called with";
-  // This flawed form is only a warning, because programs written for 0.2.0 use it.
-  return bare(written["body"]).type === "CallExpression" && written["async"] !== true ? { ...call, flaw } : flaw;
+  return taker === "when" && params.length === 0
+    ? "the method gets the outcome as its first argument, so the function must pass that on"
+    : "it must pass on exactly the arguments that it is called with";
 }
 
 /** Returns `id` for a plain name, `...all` for a rest or spread, and undefined for anything else. */

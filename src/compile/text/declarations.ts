@@ -39,14 +39,6 @@ export class Declarations {
     return this.#found.get(name)?.node;
   }
 
-  /** The names in the `messages` table of a service's class. */
-  messagesOf(className: string): string[] {
-    const members = (this.get(className)?.["body"].body ?? []) as Node[];
-    const table = members.find((member) => member["static"] === true && member["key"]?.name === "messages");
-    const properties = (table?.["value"]?.properties ?? []) as Node[];
-    return properties.flatMap(({ key }) => key?.name ?? key?.value ?? []);
-  }
-
   /**
    * The code that gives the objects of a class their first values: the constructor, and the initialisers of fields, by
    * field.

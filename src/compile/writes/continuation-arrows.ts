@@ -15,14 +15,13 @@ export function continuationArrows(state: ModuleState, call: Node): void {
     const { node, taker, service } = continuation;
     const found = isLocalFunction(state, node) ? "it is not written in the call" : methodCallOf(code, continuation);
     if (found === undefined) continue;
-    const problem =
-      typeof found === "string"
-        ? `MK_CONTINUATION_ANONYMOUS: this.turn.${taker} will refuse this function: ${found}`
-        : found.flaw && `this.turn.${taker} will call the method with other arguments than these: ${found.flaw}`;
-    // A step of an async function repeats the function's text, and the original already has the warning.
-    if (problem !== undefined && mayHaveServices(code) && !code.slice(node.start, node.end).includes(barrierName))
-      state.warnings.push({ offset: node.start, message: problem });
-    if (typeof found === "string") continue;
+    if (typeof found === "string") {
+      // A step of an async function repeats the function's text, and the original already has the warning.
+      const message = `MK_CONTINUATION_ANONYMOUS: this.turn.${taker} will refuse this function: ${found}`;
+      if (mayHaveServices(code) && !code.slice(node.start, node.end).includes(barrierName))
+        state.warnings.push({ offset: node.start, message });
+      continue;
+    }
     const { start, end } = found.method["property"] as Node;
     // Keep the text on one line, so that line numbers do not shift.
     const method = `${service.replace(/\s*\n\s*/g, "")}.${code.slice(start, end)}`;

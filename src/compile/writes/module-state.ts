@@ -46,6 +46,8 @@ export class ModuleState {
   readonly functions: FunctionState[] = [];
   readonly warnings: Warning[] = [];
   usesSharedTemporary = false;
+  /** The position of the first call of `turn.deferReply`, which no longer exists. */
+  deferredReplyAt: number | undefined;
   #temporaries = 0;
 
   constructor(code: string, format: "module" | "commonjs", edits: Edits, names: PreludeNames) {

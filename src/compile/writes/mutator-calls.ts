@@ -19,6 +19,7 @@ export function callExpression(state: ModuleState, call: Node): void {
   const name = staticKey(callee);
   if (name === undefined) return computedCall(state, call, callee);
   if (mutatorNames.has(name)) return mutatorCall(state, call, callee, name);
+  if (name === "deferReply" && callee["object"].property?.name === "turn") state.deferredReplyAt ??= call.start;
   continuationArrows(state, call);
   if ((name === "call" || name === "apply" || name === "bind") && mayBeMutator(callee["object"]))
     wrapObject(state, callee, `${state.use("f")}(`);

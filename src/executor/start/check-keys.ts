@@ -1,4 +1,4 @@
-/** Checks that an app has a factory or a kind for every stored key, under the name that the key has. */
+/** Checks that an app has a kind for every stored key, under the name that the key has. */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, pathOfName } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -46,7 +46,6 @@ export function checkKeyed(
           "Give the service another name, or let the key's service call this.turn.end() under the previous version.",
       },
     );
-  if (kinds === undefined && app.perKey !== undefined) return;
   for (const names of [strayNames, sleepersToCheck(state, app, asleep)])
     for (const name of names) if (!app.isStoredName(name)) throw unreachableKey(name, kinds, app);
 }
@@ -79,7 +78,7 @@ function unreachableKey(name: string, stored: NodeState["kinds"], app: AppDefini
       "MK_APP_INVALID",
       `the data have keys without a kind, such as ${example}, and this app has none`,
       {
-        remedy: 'Keep keyed(make), or give these keys a kind: keyed("things/:id", Thing, { wasUnnamed: true }).',
+        remedy: 'Give these keys a kind: keyed("things/:id", Thing, { wasUnnamed: true }).',
       },
     );
   const kind = segments.at(-2)!;

@@ -7,10 +7,9 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatGiven } from "../../base/visible-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { allClasses, classOf } from "../../heap/classes/class-registry.ts";
+import { classOf } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { Service } from "../../service/service.ts";
 import type { NodeState, VersionHistory } from "../../turn/state/node-state.ts";
 import type { StartNote } from "./upgrade-facts.ts";
 
@@ -111,9 +110,7 @@ function historyOf({ versions, version, takenBack = 0 }: NodeState): VersionHist
 
 /** A kind counts even while it has no keys, because those that are born later have the converted form too. */
 function convertsKeys(app: AppDefinition, from: number): boolean {
-  // Only its factory knows the class of a key without a kind.
-  const unnamed = app.perKey === undefined ? [] : allClasses().filter(({ type }) => type.prototype instanceof Service);
-  return [...app.kinds.all.values(), ...unnamed].some(({ type }) => hasSteps(type.prototype, from));
+  return [...app.kinds.all.values()].some(({ type }) => hasSteps(type.prototype, from));
 }
 
 /** Whether `upgraded(from)` of this object may do anything. Steps behind a test such as `from < 2` count only for those versions. */

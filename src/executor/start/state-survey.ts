@@ -83,7 +83,6 @@ export class StateSurvey {
 
   #addKey(name: string, service: object): void {
     this.#count(service, 1);
-    if (this.#state.kinds === undefined && this.#app.perKey !== undefined) return;
     if (!this.#app.isStoredName(name)) this.strayNames.add(name);
   }
 

@@ -51,7 +51,7 @@ const statics = new Map<string, StaticField & { readonly value: object }>();
 const instances = new WeakMap<object, Instance>();
 const classesWithInstances = new WeakSet<ClassRecord>();
 
-/** Called by compiled modules as they begin. `source` is only the file in libraries, and in what earlier versions have compiled. */
+/** Called by compiled modules as they begin. `source` is only the file in libraries. */
 export function registerModule(
   path: string,
   variables: ModuleVariables,

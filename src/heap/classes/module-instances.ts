@@ -12,7 +12,7 @@ export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
 export interface ModuleLoad {
   /** A hash of the module's text. */
   readonly hash: string;
-  /** It does not import maceken, or it is a bundle that may contain such modules. Absent before 0.8.0. */
+  /** It does not import maceken, or it is a bundle that may contain such modules.  */
   readonly isHelper?: true;
   /** Whether a development server runs the module. */
   readonly isServed?: true;
@@ -32,7 +32,7 @@ export interface ModuleInstance {
   readonly file: string;
   /** How many instances began before. */
   readonly number: number;
-  /** Undefined in a library, and if an earlier version has compiled the module. */
+  /** Undefined in a library. */
   readonly load: ModuleLoad | undefined;
   /** The number of the instance with which the file's text last changed; 0 if it never has. */
   readonly changedAt: number;

@@ -71,7 +71,6 @@ export class EffectQueue {
     this.permits = ports.permitsOf(name);
     const rates: Rate[] =
       policy.rate === undefined || this.permits !== undefined ? [] : [shareOfRate(policy.rate, ports.part)];
-    if (policy.spacingMs > 0) rates.push({ count: 1, perMs: policy.spacingMs });
     this.gate = new StartGate(rates);
     this.hasRate = rates.length > 0 || this.permits !== undefined || policy.perKeyRate !== undefined;
     this.sleeping = new SleepingLanes(name, ports);
@@ -402,11 +401,9 @@ export class EffectQueue {
   /** Call it while the gate delays runs. Returns a warning, once, if they are of a caller who cannot use the shares of other parts. */
   takeSharesNote(services: ReadonlyMap<string, unknown>): Note | undefined {
     const { part } = this.#ports;
-    const { rate, perKey, spacingMs } = this.policy;
+    const { rate, perKey } = this.policy;
     if (part === undefined || rate === undefined || this.#hasNotedShares || this.gate.isClosed) return undefined;
     if (this.permits !== undefined) return undefined;
-    const share = shareOfRate(rate, part);
-    if (spacingMs * share.count >= share.perMs) return undefined;
     const isOfService = services.has(this.#lanes.first?.oldest?.effect.service ?? "");
     const isOfOneOwner = perKey === undefined && this.#lanes.size === 1 && this.waitingCount >= minLoneRuns;
     this.#hasNotedShares = isOfService || isOfOneOwner;

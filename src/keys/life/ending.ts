@@ -87,7 +87,7 @@ function dropTimers(turn: ActiveTurn, work: KeyWork, name: string, service: obje
 
 function endedError(name: string): MaceKenError {
   return new MaceKenError("MK_CANCELLED", `the key ${formatName(name)} has ended, so it can no longer answer`, {
-    remedy: "Resolve or reject the events and deferred replies of a key before it calls this.turn.end().",
+    remedy: "Resolve or reject the events of a key before it calls this.turn.end().",
   });
 }
 

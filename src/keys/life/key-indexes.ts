@@ -101,7 +101,7 @@ export class KeyIndexes {
   }
 
   #noteLoaded(kind: KindDefinition | undefined, service: object): void {
-    if (this.#hasSleepingKeys && (kind?.sleeps ?? this.#app.perKeySleeps)) this.recent.use(keyRecordOf(service)!);
+    if (this.#hasSleepingKeys && kind?.sleeps === true) this.recent.use(keyRecordOf(service)!);
   }
 
   /** Call it when a turn is over, however it has ended. */

@@ -76,7 +76,6 @@ export class KeyOpener {
     const sleeper = kept?.sleeper ?? this.#ports.sleepers.find(name, turn);
     if (sleeper === undefined) return undefined;
     limit?.count(sleeper, method);
-    // The class of a key without a kind is known only from its copy. Such a key may share objects through its factory, and is never visited.
     const type = this.#ports.app.kinds.keyOf(name)?.kind.type;
     const writes = type !== undefined && !onlyReads(type, method);
     if (writes) this.requireRoom(turn);
@@ -149,10 +148,10 @@ export class KeyOpener {
   }
 
   /** Constructs a key, makes it the current one, and runs `born()`. `admit` runs before `born()`. */
-  make(turn: ActiveTurn, name: string, isOwn: boolean, admit: (key: EnteredKey) => void): EnteredKey {
+  make(turn: ActiveTurn, name: string, isOwn: boolean, admit?: (key: EnteredKey) => void): EnteredKey {
     const construct = (): object => turn.code.within("constructing", name, () => this.#construct(name));
     const key = turn.entered.construct(construct, isOwn);
-    admit(key);
+    admit?.(key);
     turn.history?.watch(key.service);
     callHook(key.service, "born");
     return key;

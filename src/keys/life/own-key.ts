@@ -21,8 +21,6 @@ import { addKey, Newborn, requireCreating } from "./newborn.ts";
 import { requireOwner } from "./required-owners.ts";
 
 export class OwnKeys {
-  /** The class of the service that `keyed(make)` made last. */
-  #unnamedType: ServiceClass | undefined;
   readonly #opener: KeyOpener;
   readonly #app: AppDefinition;
   readonly #heap: Heap;
@@ -35,9 +33,9 @@ export class OwnKeys {
     this.#indexes = indexes;
   }
 
-  /** The class that a key of this name has or would get, as far as that is known. */
+  /** The class that a key of this name has or would get. */
   typeOf(name: string): ServiceClass | undefined {
-    return this.#app.kinds.keyOf(name)?.kind.type ?? (this.#app.isKeyed(name) ? this.#unnamedType : undefined);
+    return this.#app.kinds.keyOf(name)?.kind.type;
   }
 
   /** Enters the key of a request, and makes it if necessary. Undefined for a name that is of no key. Throws MaceKenError for what is refused. */
@@ -61,18 +59,13 @@ export class OwnKeys {
 
   #make(turn: ActiveTurn, request: RequestMessage): object | undefined {
     const { service: name } = request;
-    if (!this.#app.has(name) || this.#app.factories.has(name)) return undefined;
+    const type = this.typeOf(name);
+    if (type === undefined) return undefined;
     assert(turn.entered.newborn === undefined, "a turn makes at most one key");
-    const kind = this.#app.kinds.keyOf(name)?.kind;
-    if (kind !== undefined) requireCreating(kind.type, request);
+    requireCreating(type, request);
     requireOwner(turn, this.#indexes(), request);
     const firstDirty = this.#heap.dirty.count;
-    const key = this.#opener.make(turn, name, true, ({ service }) => {
-      if (kind !== undefined) return;
-      // Only its factory knows the class of a key without a kind.
-      this.#unnamedType = classOfService(service);
-      requireCreating(this.#unnamedType, request);
-    });
+    const key = this.#opener.make(turn, name, true);
     const entry = entryOf(classOfService(key.service), request.method);
     // What `born()` has made ready must not count as the doing of a handler that only reads.
     if (entry?.readOnly === true && hasAsyncWork()) turn.work.run();
@@ -114,13 +107,12 @@ export class OwnKeys {
 
   /**
    * The copy on which a read has changed something enters the heap. A key with waiting work wakes in a turn of its own instead, because a
-   * suspended call that fails has to be found again after the undo (running/async-turn.ts). So does a key without a kind, which is never visited.
+   * suspended call that fails has to be found again after the undo (running/async-turn.ts).
    */
   #wakeReader(turn: ActiveTurn, key: EnteredKey): void {
-    const { isLive, kinds } = this.#indexes();
+    const { isLive } = this.#indexes();
     const name = key.name!;
-    if (!isLive || hasWork(key.copy!) || kinds.keyOf(name) === undefined)
-      throw waitForDisk(turn, { kind: "keys", name });
+    if (!isLive || hasWork(key.copy!)) throw waitForDisk(turn, { kind: "keys", name });
     key.noteChange();
     this.#opener.adopt(turn, key);
   }

@@ -58,7 +58,6 @@ export class SleeperUpgrades {
   fitsCopy(state: NodeState, sleeper: Sleeper): boolean {
     const { name, image, tags } = sleeper;
     const { maxRewrittenBytes } = this.#ports.sleepers.store;
-    // A key without a kind may share objects through its factory.
     if (image.length > maxRewrittenBytes || this.#indexes.kinds.keyOf(name)?.kind.sleeps !== true) return false;
     const hasLostTimer = tags.some((tag) => !isShapeTag(tag) && state.sleep!.pass!.tags.includes(tag));
     // The guard of a deferred message is asked again only when its key wakes.

@@ -368,7 +368,7 @@ export class FallingAsleep {
     const effects = work.effects.of(name);
     if (effects.some(([, effect]) => this.#plan.placeOf(effect) === undefined)) return "effect";
     if (effects.length >= manyEffects && this.#plan.isUnderBackpressure(name)) return "effect";
-    // The guard of a key without a kind may read objects that keys share, so it is asked after every write.
+    // The guard of a key that was stored without a kind may read objects that keys share, so it is asked after every write.
     if (work.deferred.has(name) && !isPathName(name)) return "deferred";
     if (work.ended.has(name)) return "ended";
     if (erasureOf(this.#state, kinds, name) !== undefined) return "erasing";

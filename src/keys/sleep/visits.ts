@@ -236,7 +236,7 @@ export function isOfWork(shape: Shape): boolean {
 /** Whether the turn leaves anything in the node's tables that may refer to one of its keys. A message is a copy, and does not. */
 function startsWork(turn: ActiveTurn): boolean {
   const { entered, outputs, sends } = turn;
-  if (entered.hasRemovals || turn.hasWork || turn.request.hasDeferredReply || outputs.hasContinuation) return true;
+  if (entered.hasRemovals || turn.hasWork || outputs.hasContinuation) return true;
   const startedCount = outputs.timers.length + outputs.deferredIds.length + sends.effects.length;
   return startedCount > 0 || sends.requests.some(({ reply }) => reply.claimed);
 }

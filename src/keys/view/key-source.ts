@@ -13,7 +13,7 @@ export interface KeySource {
 export interface NameQuery {
   /** The keys of the kinds with these names whose stored names begin with `prefix`. */
   readonly ranges: readonly { readonly kind: string; readonly prefix: string }[];
-  /** Adds the keys of `keyed(make)`, which have no kind. */
+  /** Adds the stored keys that have no kind. */
   readonly hasUnnamed?: boolean;
   /** Adds the key with this name, if it exists. */
   readonly name?: string;

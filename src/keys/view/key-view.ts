@@ -82,9 +82,6 @@ export interface KeyContent {
 /** The work that waits for one key, as the entries that the node's tables would have if the key were awake. */
 export type WorkOfKey = Pick<NodeState, "timers" | "calls" | "local" | "deferred" | "effects" | "dead">;
 
-/** How many awake keys `anyWithoutKind` looks at. */
-const maxSampledKeys = 100;
-
 export class KeyView {
   /** For readers that bound their work on the disk, or that report on it. */
   readonly asleep: SleeperScans;
@@ -263,26 +260,6 @@ export class KeyView {
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       return undefined;
-    }
-  }
-
-  /** Some key of `keyed(make)`, if one is quick to find and can be read. It never throws. */
-  anyWithoutKind(kinds: Kinds): KeyContent | undefined {
-    const { state, sleepers } = this.#source;
-    let sampled = 0;
-    for (const name of state.keyed?.keys() ?? []) {
-      if (kinds.keyOf(name) === undefined) return this.read(name);
-      sampled++;
-      if (sampled === maxSampledKeys) break;
-    }
-    if (!sleepers.store.isAvailable) return undefined;
-    try {
-      const [name] = sleepers.names("");
-      return name === undefined ? undefined : this.read(name);
-    } catch (error) {
-      // The turn of a request for that key reports the damage.
-      if (error instanceof MaceKenError) return undefined;
-      throw error;
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * Pages of the stored names of keys, with keyset pagination. A running node reads the awake keys of kinds from its ordered index. The keys of
- * `keyed(make)` and the state of a stopped node have no index, so their table is scanned. Sleepers are in order in the sorted files.
+ * Pages of the stored names of keys, with keyset pagination. A running node reads the awake keys of kinds from its ordered index. The keys
+ * without a kind and the state of a stopped node have no index, so their table is scanned. Sleepers are in order in the sorted files.
  */
 import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import type { Kinds } from "../../service/kinds.ts";

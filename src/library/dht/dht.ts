@@ -8,7 +8,7 @@ import {
   type DurationLike,
   ref,
   Rejection,
-  type Deferred,
+  type DurableEvent,
   type Messages,
   type Outcome,
   type Timer,
@@ -66,7 +66,7 @@ export interface HashTable {
 interface Open {
   readonly number: number;
   readonly what: Pick<Request, "kind" | "key" | "value">;
-  readonly answer: Deferred<unknown>;
+  readonly answer: DurableEvent<unknown>;
   again: Timer | null;
 }
 
@@ -131,23 +131,23 @@ export class Dht<Read = never> extends Replication implements OverlayUser {
   }
 
   /** Answered when all nodes that should have the value have it. */
-  put(key: string, value: unknown): Deferred<void> {
-    return this.#request({ kind: "put", key, value }) as Deferred<void>;
+  put(key: string, value: unknown): DurableEvent<void> {
+    return this.#request({ kind: "put", key, value }) as DurableEvent<void>;
   }
 
   /** Undefined when there is no value. */
-  get(key: string): Deferred<unknown> {
+  get(key: string): DurableEvent<unknown> {
     return this.#request({ kind: "get", key });
   }
 
   /** Answered when no node has the value any more. */
-  remove(key: string): Deferred<void> {
-    return this.#request({ kind: "remove", key }) as Deferred<void>;
+  remove(key: string): DurableEvent<void> {
+    return this.#request({ kind: "remove", key }) as DurableEvent<void>;
   }
 
-  #request(what: Open["what"]): Deferred<unknown> {
+  #request(what: Open["what"]): DurableEvent<unknown> {
     if (typeof what.key !== "string") throw new Rejection("a key is a text", { code: "NOT_A_KEY" });
-    const open: Open = { number: ++this.#count, what, answer: this.turn.deferReply<unknown>(), again: null };
+    const open: Open = { number: ++this.#count, what, answer: this.turn.event<unknown>(), again: null };
     this.#open.add(open);
     this.#ask(open);
     return open.answer;

@@ -3,7 +3,7 @@
  * knows about a partition, and how its contents change. These are values inside the state of a service; nothing here
  * sends messages.
  */
-import type { Deferred, Ref } from "maceken";
+import type { DurableEvent, Ref } from "maceken";
 import type { Key } from "../overlay/key.ts";
 
 /**
@@ -45,7 +45,7 @@ export interface Request {
 /** A request that a node has received, with the answer that it owes. */
 export interface Asked {
   readonly request: Request;
-  readonly answer: Deferred<unknown>;
+  readonly answer: DurableEvent<unknown>;
   /** How often the request was forwarded to a node that was believed to be the owner. */
   readonly passed: number;
 }

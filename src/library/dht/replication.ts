@@ -87,7 +87,7 @@ export abstract class Replication extends Copies implements PartitionApi {
     const isLost = passed > maxForwards && partition.ownership === null;
     if (isLost && !this.isResponsible(partition))
       throw new Rejection(`nobody owns partition ${partition.index}`, { code: "NO_OWNER" });
-    const answer = this.turn.deferReply<unknown>();
+    const answer = this.turn.event<unknown>();
     if (isLost) {
       partition.owner = null;
       this.#seek(partition);

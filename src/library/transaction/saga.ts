@@ -14,7 +14,7 @@ import {
   Rejection,
   Service,
   type Address,
-  type Deferred,
+  type DurableEvent,
   type Messages,
   type Outcome,
   type Ref,
@@ -124,7 +124,7 @@ export interface Saga {
   /** The steps of one stage run together; stages follow each other. */
   readonly stages: readonly (readonly RunningStep[])[];
   /** Answers the caller of `run`. */
-  readonly answer: Deferred<readonly unknown[]>;
+  readonly answer: DurableEvent<readonly unknown[]>;
   /** The index of the stage that is being run or undone. */
   at: number;
   /** Why the saga is undone. */
@@ -192,8 +192,8 @@ export class Sagas<Read = never> extends Service {
     return this.turn.send(this.#begin, stages);
   }
 
-  #begin(stages: readonly Stage[]): Deferred<readonly unknown[]> {
-    const answer = this.turn.deferReply<readonly unknown[]>();
+  #begin(stages: readonly Stage[]): DurableEvent<readonly unknown[]> {
+    const answer = this.turn.event<readonly unknown[]>();
     const steps = stages.map((stage) =>
       ([stage].flat() as Step[]).map((step): RunningStep => ({ ...step, state: "waiting", result: undefined })),
     );

@@ -18,7 +18,7 @@ import {
   ref,
   Rejection,
   Service,
-  type Deferred,
+  type DurableEvent,
   type Messages,
   type Outcome,
   type Ref,
@@ -100,7 +100,7 @@ export interface TwoPhaseCommitApi {
 interface Wanted {
   readonly parts: readonly Part[];
   readonly nodes: readonly string[];
-  readonly answer: Deferred<readonly unknown[]>;
+  readonly answer: DurableEvent<readonly unknown[]>;
   /** The results of `prepare`, by node. */
   readonly results: Map<string, readonly unknown[]>;
   /** The number of the current try; 0 once the transaction is decided. */
@@ -119,9 +119,9 @@ interface Held {
   /** False while the transaction waits for locks. */
   isPrepared: boolean;
   /** The answer to the coordinator, while this node waits for locks. */
-  answer: Deferred<readonly unknown[]> | null;
+  answer: DurableEvent<readonly unknown[]> | null;
   /** Other nodes that want to know the outcome. */
-  readonly asking: Deferred<Ending>[];
+  readonly asking: DurableEvent<Ending>[];
 }
 
 /**
@@ -194,8 +194,8 @@ export class TwoPhaseCommit<Read = never> extends Service implements Transaction
     return this.turn.send(this.#begin, parts);
   }
 
-  #begin(parts: readonly Part[]): Deferred<readonly unknown[]> {
-    const answer = this.turn.deferReply<readonly unknown[]>();
+  #begin(parts: readonly Part[]): DurableEvent<readonly unknown[]> {
+    const answer = this.turn.event<readonly unknown[]>();
     const nodes = [...new Set(parts.map(({ node }) => node))].sort();
     const wanted: Wanted = { parts, nodes, answer, results: new Map(), number: 0, waits: false, limit: null };
     if (nodes.length === 0) answer.resolve([]);
@@ -302,7 +302,7 @@ export class TwoPhaseCommit<Read = never> extends Service implements Transaction
     nodes: readonly string[],
     waits: boolean,
     settled: number,
-  ): readonly unknown[] | Deferred<readonly unknown[]> {
+  ): readonly unknown[] | DurableEvent<readonly unknown[]> {
     const [endings, number] = this.#endingsOf(transaction);
     for (const old of endings.keys()) if (old < settled) endings.delete(old);
     if (endings.has(number)) throw new Rejection(`${transaction} was given up at ${this.#node}`, { code: "GIVEN_UP" });
@@ -313,7 +313,7 @@ export class TwoPhaseCommit<Read = never> extends Service implements Transaction
     this.#held.set(transaction, held);
     if (this.#locks.take(transaction, names, waits)) return this.#prepareHeld(transaction);
     if (!waits) throw new Rejection(`${this.#node} is busy with another transaction`, { code: "LOCKED" });
-    held.answer = this.turn.deferReply<readonly unknown[]>();
+    held.answer = this.turn.event<readonly unknown[]>();
     return held.answer;
   }
 
@@ -405,10 +405,10 @@ export class TwoPhaseCommit<Read = never> extends Service implements Transaction
   }
 
   /** The outcome of a transaction, for a node that does not know it. */
-  recall(transaction: string): Ending | Deferred<Ending> {
+  recall(transaction: string): Ending | DurableEvent<Ending> {
     const held = this.#held.get(transaction);
     if (held?.isPrepared === true) {
-      const answer = this.turn.deferReply<Ending>();
+      const answer = this.turn.event<Ending>();
       held.asking.push(answer);
       return answer;
     }

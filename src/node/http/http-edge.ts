@@ -85,11 +85,8 @@ export interface EdgeOptions {
   forwards?(): boolean;
   /** On a standby that answers reads, the age of its state; undefined elsewhere. */
   ageMs?(): number | undefined;
-  /**
-   * Whether a service has such a message, and whether that only reads. Default: every message exists and writes. Without
-   * `mayGuess`, a message counts as one that reads unless its service's class is certain.
-   */
-  kindOf?(route: Route, mayGuess: boolean): MessageKind;
+  /** Whether a service has such a message, and whether that only reads. Default: every message exists and writes. */
+  kindOf?(route: Route): MessageKind;
   /** Why callers over HTTP have no such message; undefined if they do, or if that is not known yet. */
   missing?(route: Route): MaceKenError | undefined;
   /** Returns the trace context of a request. Absent unless the program is traced. */
@@ -184,10 +181,7 @@ export class HttpEdge implements HttpHandler {
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
     const isForUser = target !== undefined && asksForUser(exchange, target);
     if (!isPage && !isForUser && (exchange.method !== "POST" || mount?.pass !== undefined)) {
-      // A wrong guess of the service's class must not refuse a valid GET. Under a framework a guess is needed
-      // nevertheless, to tell the framework's own routes from keys.
-      const mayGuess = mount?.pass !== undefined || (exchange.method !== "GET" && exchange.method !== "HEAD");
-      const kind = target === undefined ? "unknown" : (this.#options.kindOf?.(target, mayGuess) ?? "writes");
+      const kind = target === undefined ? "unknown" : (this.#options.kindOf?.(target) ?? "writes");
       const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
       const isSupported = methods.includes(exchange.method);
       // A framework may have a route of its own there.

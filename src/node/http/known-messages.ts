@@ -8,21 +8,19 @@ import { entryOf, requireEntry, requireMessageEntry } from "../../service/messag
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { MessageKind } from "./http-edge.ts";
-import { asksForKey, type Route } from "./router.ts";
+import { type Route } from "./router.ts";
 
 export class KnownMessages {
   readonly #kernel: KernelView;
-  #sampledType: ServiceClass | undefined;
 
   constructor(kernel: KernelView) {
     this.#kernel = kernel;
   }
 
-  /** With `mayGuess`, a key of `keyed(make)` that is not in this process is assumed to have the class of the other keys. */
-  kindOf(route: Route, mayGuess: boolean): MessageKind {
+  kindOf(route: Route): MessageKind {
     // The request is refused later, because the node is not ready.
     if (!this.#kernel.hasState) return "reads";
-    const type = this.#typeOf(route) ?? (mayGuess ? this.#guessType(route) : undefined);
+    const type = this.#typeOf(route);
     // The turn refuses a GET of a message that writes.
     if (type === undefined) return this.#isUnknowable(route) ? "reads" : "unknown";
     const entry = entryOf(type, route.method);
@@ -30,7 +28,7 @@ export class KnownMessages {
   }
 
   entryOf(route: Route): MessageEntry | undefined {
-    const type = this.#kernel.hasState ? (this.#typeOf(route) ?? this.#guessType(route)) : undefined;
+    const type = this.#kernel.hasState ? this.#typeOf(route) : undefined;
     return type && entryOf(type, route.method);
   }
 
@@ -58,23 +56,10 @@ export class KnownMessages {
     return found === undefined ? options.app.kinds.keyOf(name)?.kind.type : classOfService(found);
   }
 
-  /** Whether the service may exist although its class is unknown: `keyed(make)` has yet to make it, or it is in part 0. */
+  /** Whether the service may exist although its class is unknown, because it is in part 0. */
   #isUnknowable({ service }: Route): boolean {
-    const { app } = this.#kernel.options;
-    return app.hasUnnamedKeys || app.factories.has(service);
+    return this.#kernel.options.app.factories.has(service);
   }
-
-  #guessType({ service }: Route): ServiceClass | undefined {
-    if (!asksForKey(this.#kernel.options.app, service)) return undefined;
-    this.#sampledType ??= sampleUnnamedType(this.#kernel);
-    return this.#sampledType;
-  }
-}
-
-/** The class of some service that `keyed(make)` has made. Undefined if there is none among the first keys. */
-export function sampleUnnamedType({ keys, options: { app } }: KernelView): ServiceClass | undefined {
-  const key = app.perKey === undefined ? undefined : keys.anyWithoutKind(app.kinds);
-  return key && classOfService(key.service);
 }
 
 /** The messages of a class that callers over HTTP may send. */

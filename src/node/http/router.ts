@@ -1,7 +1,7 @@
 /**
  * The router: finds the service and the message that a path names, and describes them to `authenticate`.
  *
- *     /SERVICE/METHOD                a named service, a key without a kind, or any name of a key (base/service-key.ts)
+ *     /SERVICE/METHOD                a named service, a key of `wasUnnamed`, or any name of a key (base/service-key.ts)
  *     /orgs/acme/tickets/17/METHOD   the path of a kind
  *     /tickets/acme/17/METHOD        the same without the owner's name, which a page cannot know from types alone
  *
@@ -105,11 +105,10 @@ export class Router {
   /** The second argument of `authenticate`. Undefined if the key is too long. */
   askedMessage({ service: asked, method: message }: Target): AskedMessage | undefined {
     const app = this.#app;
-    if (!asksForKey(app, asked)) return { service: asked, message };
     const service = app.nameOf(asked);
     if (service === undefined) return undefined;
     const key = app.kinds.keyOf(service);
-    if (key === undefined) return { service, key: asked, message };
+    if (key === undefined) return { service: asked, message };
     const params = Object.fromEntries(key.kind.params.map((name, index) => [name, key.params[index]!]));
     return { service, key: key.params[0]!, kind: key.kind.name, params, message };
   }
@@ -141,7 +140,7 @@ export class Router {
     const { kind, params } = key;
     const path = segmentsOfKey(key);
     const isBare = kind.wasUnnamed && service === params[0];
-    // The empty key of `keyed(make)` has no path.
+    // The empty key has no path.
     if (isBare && service === "") return [service];
     const segments = segmentsInUrl(path);
     return isBare && segments === path ? [service] : segments;
@@ -158,7 +157,7 @@ export class Router {
 }
 
 /** Whether a caller's text means a key. The text is no stored name: the key `#keys` is not the node's service of that name. */
-export function asksForKey(app: AppDefinition, asked: string): boolean {
+function asksForKey(app: AppDefinition, asked: string): boolean {
   const name = app.nameOf(asked);
   return name === undefined || app.isKeyed(name);
 }

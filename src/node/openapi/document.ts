@@ -13,7 +13,7 @@ import { httpMessagesOf } from "../http/known-messages.ts";
 import { pathTemplate } from "../http/router.ts";
 import { complaintOf, unusedName, Schemas } from "./json-schemas.ts";
 import type { JsonSchema } from "./schema-pieces.ts";
-import { anyKey, type ServiceClasses } from "./service-classes.ts";
+import { type ServiceClasses } from "./service-classes.ts";
 
 export interface Description {
   /** `server`: the URL in front of the paths. */
@@ -84,25 +84,14 @@ const usualSchemes = {
 
 /** `name`: the title, unless the app has one. */
 export function describe(app: AppDefinition, classes: ServiceClasses, name: string): Description {
-  const { title = name, description, securitySchemes, exampleKey } = openApiOptionsOf(app.httpOptions) ?? {};
+  const { title = name, description, securitySchemes } = openApiOptionsOf(app.httpOptions) ?? {};
   const hasUsers = app.httpOptions?.authenticate !== undefined;
   const operations = new Operations(hasUsers);
-  const key = {
-    name: "key",
-    in: "path",
-    required: true,
-    description: "Which of the services is meant.",
-    schema: { type: "string" },
-    example: exampleKey,
-  };
   const paths: Record<string, object> = {};
   // A node that was upgraded has its services in another order than a new one.
   for (const [service, type] of [...classes].sort(([a], [b]) => (a < b ? -1 : 1)))
     for (const [method, entry] of httpMessagesOf(type))
-      paths[`/${service}/${encodeURIComponent(method)}`] =
-        service === anyKey
-          ? { parameters: [key], ...operations.of(method, entry, undefined, needsKey(type, entry) ? [404] : []) }
-          : operations.of(`${service}.${method}`, entry, service);
+      paths[`/${service}/${encodeURIComponent(method)}`] = operations.of(`${service}.${method}`, entry, service);
   for (const kind of app.kinds.all.values())
     for (const [method, entry] of httpMessagesOf(kind.type)) {
       const keyErrors: ErrorStatus[] = kind.needsOwner || needsKey(kind.type, entry) ? [404, 410] : [410];

@@ -6,18 +6,15 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { Target } from "../http/http-request.ts";
-import { sampleUnnamedType } from "../http/known-messages.ts";
 import { describe, type Description } from "./document.ts";
 import { complaintOf } from "./json-schemas.ts";
-import { anyKey, classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
+import { classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
 
 export class ServedDocument {
   readonly #kernel: KernelView;
   readonly #onNote: (note: Note) => void;
   readonly #noteRarely: (note: Note) => void;
   #description: Description | undefined;
-  /** Why no keyed service could be made for the document. It is tried only once. */
-  #failure: MaceKenError | undefined;
 
   constructor(kernel: KernelView, onNote: (note: Note) => void) {
     this.#kernel = kernel;
@@ -40,19 +37,8 @@ export class ServedDocument {
   #classes(): ServiceClasses {
     const { options, state } = this.#kernel;
     // Only part 0 has the named services.
-    if (state.services.size === options.app.factories.size) {
-      const named = classesOf(state.services);
-      if (options.app.perKey === undefined) return named;
-      const unnamed = sampleUnnamedType(this.#kernel);
-      if (unnamed !== undefined) return new Map([...named, [anyKey, unnamed]]);
-    }
-    if (this.#failure !== undefined) throw this.#failure;
-    try {
-      return classesOfApp(options.app, options.part?.node ?? options.name);
-    } catch (error) {
-      if (error instanceof MaceKenError) this.#failure = error;
-      throw error;
-    }
+    const hasAll = state.services.size === options.app.factories.size;
+    return hasAll ? classesOf(state.services) : classesOfApp(options.app, options.part?.node ?? options.name);
   }
 
   /** Warns if an answer does not fit its schema. The turn is over, so the caller gets the answer in any case. */

@@ -190,7 +190,7 @@ function completed(found: AppDefinition, before: AppDefinition, onNote: (note: N
     : found.httpOptions;
   const effects = { ...before.effects, ...found.effects };
   isCompleting = true;
-  const app = new AppDefinition(found, found.factories, effects, found.perKey, http, found.metricReaders);
+  const app = new AppDefinition(found, found.factories, effects, http, found.metricReaders);
   isCompleting = false;
   return app;
 }

@@ -112,7 +112,7 @@ export class LazyHttp {
       name: part?.node ?? kernel.options.name,
       http: app.httpOptions,
       app,
-      kindOf: (route, mayGuess) => messages.kindOf(route, mayGuess),
+      kindOf: (route) => messages.kindOf(route),
       isKnown: (route) => messages.entryOf(route) !== undefined,
       missing: (route) => messages.whyMissing(route),
       metrics: own.metrics,

@@ -2,13 +2,10 @@
 import { splitHandler } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
-/** Stands for all keys without a kind. */
-export const anyKey = "*";
-
-/** Returns the name of the key's kind, `*` for a key without a kind, or the name of a named service. */
+/** Returns the name of the key's kind or the name of a named service. */
 export function labelOf(app: AppDefinition, service: string): string {
   if (!app.hasKeys) return service;
-  return app.kinds.kindOf(service)?.name ?? (app.isKeyed(service) ? anyKey : service);
+  return app.kinds.kindOf(service)?.name ?? service;
 }
 
 /** The keys of a kind run the same code, so their handlers of one name share a label, such as `orders.place`. */

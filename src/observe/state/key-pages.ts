@@ -10,9 +10,9 @@ import { selectKeys } from "./typed-paths.ts";
 export interface KeyReport {
   /** The stored name, which is also the cursor for the next page. */
   readonly service: string;
-  /** Null for a key of `keyed(make)`. */
+  /** Null for a key without a kind. */
   readonly kind: string | null;
-  /** The parameters of the path as the caller wrote them, or the one key of `keyed(make)`. */
+  /** The parameters of the path as the caller wrote them, or the key itself if it has no kind. */
   readonly params: readonly string[];
   /** Only if its kind or that of its owner was renamed: the present path, which the stored name does not show. */
   readonly path?: string;

@@ -4,7 +4,6 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
-import { splitHandler } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isDeclaredRefusal } from "../../turn/state/mismatches.ts";
 import { listedHandler } from "../world/handlers.ts";
@@ -34,8 +33,7 @@ export class FailedCalls {
 
   /** `error` is undefined if the handler has returned. */
   note(called: string, error: unknown, app: AppDefinition): void {
-    const { service, method } = splitHandler(called);
-    const handler = app.perKey !== undefined && isUnnamed(service, app) ? `*.${method}` : listedHandler(called, app);
+    const handler = listedHandler(called, app);
     if (this.#answered.has(handler)) return;
     const code = codeOf(error);
     if (code === undefined) this.#answered.add(handler);
@@ -58,10 +56,6 @@ export class FailedCalls {
   get alwaysFailed(): FailedMessage[] {
     return [...this.#failed.values()].filter(({ handler }) => !this.#answered.has(handler));
   }
-}
-
-function isUnnamed(service: string, app: AppDefinition): boolean {
-  return app.isKeyed(service) && app.kinds.keyOf(service) === undefined;
 }
 
 /** Undefined unless the error is MaceKen's. A direct call gets a declared refusal as a Rejection with its code. */

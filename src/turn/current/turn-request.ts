@@ -16,8 +16,6 @@ export class TurnRequest {
   onlyReads = false;
   /** The program has read `this.turn.sender`. */
   sawSender = false;
-  /** A deferred reply has taken over the origin. */
-  hasDeferredReply = false;
   /** The outcome that the request has got in this turn. */
   outcome: Outcome<unknown> | undefined;
   /** The request will never be answered, as after the "drop" of a guard. */
@@ -52,13 +50,6 @@ export class TurnRequest {
     this.sawSender = true;
   }
 
-  /** Gives the origin to a deferred reply. Undefined if there is no request, or another deferred reply has the origin. */
-  takeOrigin(): Origin | undefined {
-    if (this.origin === undefined || this.hasDeferredReply) return undefined;
-    this.hasDeferredReply = true;
-    return this.origin;
-  }
-
   noteOutcome(outcome: Outcome<unknown>): void {
     this.outcome = outcome;
   }
@@ -79,7 +70,6 @@ const saveFields = saverOf<TurnRequest>({
   onlyReads: "fixed",
   // The error of a failed call may depend on the sender.
   sawSender: "kept",
-  hasDeferredReply: "restored",
   outcome: "restored",
   isDropped: "fixed",
   isSettled: "derived",

@@ -241,17 +241,12 @@ export class HistoryDraft {
     key?.addOutcome("answer", [method, callNumberOf(origin)], outcome, key.member(method));
   }
 
-  /** A deferred or returned reply will answer the turn's message, and has to know which one that was. */
-  noteLateAnswer(reply: { handler?: string }): void {
-    const key = this.#current;
-    if (key?.message !== undefined) touch(reply).handler = `${key.name}.${key.message}`;
-  }
-
-  /** The handler has returned this reply. */
+  /** The handler has returned this reply. It will answer the turn's message, and has to know which one that was. */
   noteForward(reply: ReplyState): void {
     this.noteWait(reply);
-    this.noteLateAnswer(reply);
-    this.#current?.replies.push(reply);
+    const key = this.#current;
+    if (key?.message !== undefined) touch(reply).handler = `${key.name}.${key.message}`;
+    key?.replies.push(reply);
   }
 
   /** `error` is the text in the dead letter, whose stack is left out. */

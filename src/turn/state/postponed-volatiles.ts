@@ -28,8 +28,8 @@ const postponedByHeap = new WeakMap<ShapeOwner, Postponed>();
 
 /** The prototypes of the classes whose volatile fields can wait, because all their objects are keys that may sleep. */
 export function postponableClasses(app: AppDefinition, state: NodeState, shapes: readonly Shape[]): Set<unknown> {
-  // A factory may construct any class, and the volatile field of an object inside a key may be computed from those of the key.
-  if (app.perKey !== undefined || shapes.some(isComputedValue)) return new Set();
+  // The volatile field of an object inside a key may be computed from those of the key.
+  if (shapes.some(isComputedValue)) return new Set();
   const kinds = [...app.kinds.all.values()];
   const prototypes = new Set<unknown>(kinds.map(({ type }) => type.prototype));
   for (const { type, sleeps } of kinds) if (!sleeps) prototypes.delete(type.prototype);

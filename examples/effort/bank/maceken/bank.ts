@@ -1,5 +1,5 @@
 /** Two banks that send each other money, with MaceKen. Nothing in it is there because of failures: see ../../README.md. */
-import { app, ref, Rejection, Service, type Deferred, type Messages, type Outcome, type Ref } from "maceken";
+import { app, ref, Rejection, Service, type DurableEvent, type Messages, type Outcome, type Ref } from "maceken";
 
 export class Bank extends Service {
   static readonly messages: Messages<Bank> = { open: true, transfer: true, credit: { from: "peers" }, balance: true };
@@ -16,16 +16,16 @@ export class Bank extends Service {
   }
 
   /** From an account here to one at the other bank. */
-  transfer(from: string, to: string, cents: number): Deferred<string> {
+  transfer(from: string, to: string, cents: number): DurableEvent<string> {
     const have = this.accounts.get(from) ?? 0;
     if (have < cents) throw new Rejection("insufficient funds");
     this.accounts.set(from, have - cents);
-    const answer = this.turn.deferReply<string>();
+    const answer = this.turn.event<string>();
     this.turn.when(this.other.credit(to, cents), this.onCredit, from, cents, answer);
     return answer;
   }
 
-  private onCredit(outcome: Outcome<void>, from: string, cents: number, answer: Deferred<string>) {
+  private onCredit(outcome: Outcome<void>, from: string, cents: number, answer: DurableEvent<string>) {
     if (outcome.ok) return answer.resolve("arrived");
     this.accounts.set(from, this.accounts.get(from)! + cents);
     answer.reject(outcome.error);
