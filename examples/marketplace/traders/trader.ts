@@ -79,8 +79,7 @@ export class Trader extends Service implements Serves<TraderApi> {
 
 const trader = (name: string) => () => new Trader(name, ref<BankApi>("bank/bank"), ref<AuctionApi>("auction/house"));
 
-// `fair: false` keeps one order for all services of the node, as in the published measurements.
-export default app({ version: 1, fair: false })
+export default app({ version: 1 })
   .service("ada", trader("ada"))
   .service("bruno", trader("bruno"))
   .service("clara", trader("clara"))

@@ -77,7 +77,7 @@ export class Rotation<Owner extends Linked<Owner> & { readonly name: string }> {
     if (this.#held.size > 0 && this.#held.delete(owner)) this.enqueue(owner);
   }
 
-  /** Lets the simulator try the orders that `fair` allows: moves the owners before the chosen one to the end of the line. */
+  /** Lets the simulator try the orders that round robin allows: moves the owners before the chosen one to the end of the line. */
   passTurns(choose: (names: readonly string[]) => number): void {
     if (this.#ready.first === this.#ready.last) return;
     const names: string[] = [];

@@ -1,5 +1,5 @@
 /**
- * Decides which messages of a node to itself can run next. Without `fair`, that is the oldest. With it, it is each message that is both
+ * Decides which messages of a node to itself can run next. That is each message that is both
  * the oldest of its sending owner and the oldest for its service, as in kernel/waiting/message-queue.ts. A postponed message leaves the queue,
  * and then holds up only the later messages of its lane (postponed-inputs.ts).
  */
@@ -7,21 +7,17 @@ import type { NodeMoment } from "./node-moment.ts";
 import { lanesOfLocal } from "./postponed-inputs.ts";
 
 /** Returns the indexes of those messages, in order. `hasTurn` is undefined if no message can be postponed in this state. */
-export function runnableLocal(
-  moment: NodeMoment,
-  isFair: boolean,
-  hasTurn: ((place: number) => boolean) | undefined,
-): number[] {
+export function runnableLocal(moment: NodeMoment, hasTurn: ((place: number) => boolean) | undefined): number[] {
   const { node } = moment;
   node.show(moment);
   const { size } = node.state.local;
   if (size === 0) return [];
-  if (hasTurn === undefined && (size === 1 || !isFair)) return [0];
-  const senders = Array.from(node.state.local.values(), ({ by }) => (isFair ? by : undefined));
+  if (hasTurn === undefined && size === 1) return [0];
+  const senders = Array.from(node.state.local.values(), ({ by }) => by);
   // Stored data may have messages whose senders are unknown. Up to the last of them, there is one order.
   const lastInOrder = senders.lastIndexOf(undefined);
   const lanes = hasTurn === undefined ? [] : lanesOfLocal(node.state, lastInOrder);
-  const receivers = isFair ? node.receiversOfLocal(moment) : [];
+  const receivers = node.receiversOfLocal(moment);
   const busySenders = new Set<string | undefined>();
   const busyReceivers = new Set<string | undefined>();
   const waitingLanes = new Set<string>();

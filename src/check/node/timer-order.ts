@@ -1,7 +1,7 @@
 /**
  * Decides which timers of a node can fire next. A node fires its timers in the order in which they are due, and any
  * time may pass between two turns. So a search keeps no times, but a zone: a difference bound matrix (Dill 1989).
- * In an app with `fair`, that order holds only among the timers of one owner, and those of the others may be late by any time.
+ * That order holds only among the timers of one owner, and those of the others may be late by any time.
  *
  * A timer of a second beside one of a day would make 86,400 zones. So a timer that is far from due is not counted down,
  * unless the search is exact. This over-approximation allows orders which cannot happen, and never hides one that can.
@@ -27,7 +27,7 @@ export interface TimerChange {
   readonly delay: number | undefined;
   /** Of timers that are due together, the one with the lowest rank fires first. */
   readonly rank: number;
-  /** The index of the first timer that has the same owner. Without `fair` it is 0 for all. */
+  /** The index of the first timer that has the same owner.  */
   readonly owner: number;
 }
 
@@ -222,14 +222,14 @@ function tighten(bounds: number[], size: number): void {
     }
 }
 
-/** Describes how a turn at the time `now` has changed the timers that had these ids. `ownerOf` is undefined without `fair`. */
+/** Describes how a turn at the time `now` has changed the timers that had these ids.  */
 export function timerChanges(
   before: readonly number[],
   timers: readonly TimerState[],
   now: number,
-  ownerOf: ((timer: TimerState) => string) | undefined,
+  ownerOf: (timer: TimerState) => string,
 ): TimerChange[] {
-  const owners = ownerOf && timers.map(ownerOf);
+  const owners = timers.map(ownerOf);
   const positions = before.length > maxTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
   return timers.map((timer, at) => {
     const [min, max] = periodsOf(timer, now);
@@ -237,7 +237,7 @@ export function timerChanges(
     if (timers.length <= maxTimers) for (const { id } of timers) if (id < timer.id) rank++;
     const from = positions === undefined ? before.indexOf(timer.id) : (positions.get(timer.id) ?? -1);
     const delay = timer.timetable?.cron === undefined ? Math.ceil(timer.dueAt - now) : undefined;
-    return { from, min, max, delay, rank, owner: owners?.indexOf(owners[at]!) ?? 0 };
+    return { from, min, max, delay, rank, owner: owners.indexOf(owners[at]!) };
   });
 }
 

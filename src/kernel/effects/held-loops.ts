@@ -18,7 +18,6 @@ const maxHeld = 256;
 export interface HeldLoopPorts {
   readonly state: NodeState;
   readonly clock: { readonly processMs: number };
-  readonly options: { readonly app: { readonly fair: boolean } };
   readonly memory: Pick<MemoryUse, "verdict">;
   readonly queue: {
     readonly ownerLoad: Pick<OwnerLoad, "hasHeavyOwners" | "isHeavy" | "isOfMessages">;
@@ -64,12 +63,11 @@ export class HeldLoops {
     return true;
   }
 
-  /** Without `fair`, messages do not say who has sent them, and all wait together. */
   #isAhead({ name, service = "" }: EffectState, { effectNames, messageCount }: AddedWork): boolean {
-    const { queue, options } = this.#kernel;
-    const isHeavy = queue.ownerLoad.isHeavy(service);
-    if (messageCount > 1 && queue.ownerLoad.isOfMessages && (isHeavy || !options.app.fair)) return true;
-    return isHeavy && [...effectNames].some((other) => this.#waitingCountOf(other) > this.#waitingCountOf(name));
+    const { ownerLoad } = this.#kernel.queue;
+    if (!ownerLoad.isHeavy(service)) return false;
+    if (messageCount > 1 && ownerLoad.isOfMessages) return true;
+    return [...effectNames].some((other) => this.#waitingCountOf(other) > this.#waitingCountOf(name));
   }
 
   #isPaused({ name, call }: EffectState, { messageCount }: AddedWork): boolean {

@@ -130,8 +130,8 @@ export class ClientRequests {
   refusal(memoryShortage: string | undefined): string | undefined {
     if (this.isStopping) return "the node is stopping";
     if (memoryShortage !== undefined) return memoryShortage;
-    const { length, isFair } = this.queue;
-    const max = this.#limits.maxWaitingRequests * (isFair ? 1 + reserve.total : 1);
+    const { length } = this.queue;
+    const max = this.#limits.maxWaitingRequests * (1 + reserve.total);
     return length < max ? undefined : `${length} requests wait for their turns`;
   }
 

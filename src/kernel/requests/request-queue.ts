@@ -1,17 +1,14 @@
 /**
  * The order of the requests from outside that wait for their turns. Owners take turns (round robin), and the requests to one owner keep
- * the order of their arrival here (postponed-requests.ts may change it). In an app whose requests all keep that order, only live queries have owners, because they promise no order.
+ * the order of their arrival here (postponed-requests.ts may change it).
  */
 import { assert } from "../../base/assert.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Linked } from "../../base/collections/linked-list.ts";
-import { LiveRead } from "../../turn/state/live-reads.ts";
 import { Rotation } from "../../base/collections/rotation.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 
-/** The name under which the requests wait that all keep one order. */
-const noOwner = "";
 /** An owner is slow if its last request has taken longer than this. */
 const slowMs = 5;
 
@@ -28,12 +25,10 @@ interface AskedOwner extends Linked<AskedOwner> {
   isSlow: boolean;
 }
 
-export type RequestApp = Pick<AppDefinition, "fair" | "ownerOf">;
+export type RequestApp = Pick<AppDefinition, "ownerOf">;
 
 export class RequestQueue {
   length = 0;
-  /** Whether all requests have owners. */
-  readonly isFair: boolean;
   readonly #app: RequestApp;
   readonly #owners = new Rotation<AskedOwner>();
   /** The first owner, if it has had its turn. It leaves the front only at the next choice, so that requests which arrive until then go first. */
@@ -41,15 +36,10 @@ export class RequestQueue {
 
   constructor(app: RequestApp) {
     this.#app = app;
-    this.isFair = app.fair;
-  }
-
-  #ownerOf({ service, mustRead }: ExternalRequest): string {
-    return this.isFair || mustRead instanceof LiveRead ? this.#app.ownerOf(service) : noOwner;
   }
 
   push(request: ExternalRequest): void {
-    const name = this.#ownerOf(request);
+    const name = this.#app.ownerOf(request.service);
     const owner = this.#owners.get(name) ?? this.#addOwner(name);
     const entry: Entry = { request, next: undefined };
     if (owner.last === undefined) owner.first = entry;
@@ -76,7 +66,7 @@ export class RequestQueue {
 
   /** How many requests wait for the same owner as this one. */
   countFor(request: ExternalRequest): number {
-    return this.#owners.get(this.#ownerOf(request))?.length ?? 0;
+    return this.#owners.get(this.#app.ownerOf(request.service))?.length ?? 0;
   }
 
   /** The request that runs next. It stays the same until `shift` or `passTurns`. */
@@ -113,7 +103,7 @@ export class RequestQueue {
   /** Call it after the turn of the request that `peek` has returned. */
   noteDuration(turnMs: number): void {
     const owner = this.#served;
-    if (owner !== undefined) owner.isSlow = turnMs > slowMs && owner.name !== noOwner;
+    if (owner !== undefined) owner.isSlow = turnMs > slowMs;
   }
 
   /** Whether the next request is for a slow owner. */
@@ -122,7 +112,6 @@ export class RequestQueue {
   }
 
   passTurns(choose: ChooseOwner): void {
-    if (!this.isFair) return;
     this.#rotate();
     this.#owners.passTurns(choose);
   }

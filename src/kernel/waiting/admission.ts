@@ -25,7 +25,6 @@ const answers = "#answers";
 export interface AdmissionPorts {
   readonly ownerLoad: OwnerLoad;
   readonly memory: Pick<MemoryUse, "verdict">;
-  readonly isFair: boolean;
   state(): NodeState;
   now(): number;
   /** The stored name of the service that an input is for, if that is known. */
@@ -132,7 +131,7 @@ export class OwnerAdmission {
     const receiver = isFollowed(input) ? this.#ports.receiverOf(input) : undefined;
     const isHeavy = receiver !== undefined && ownerLoad.isHeavy(receiver);
     const turn = isHeavy ? turnOf(input, state, topOfName(receiver)) : undefined;
-    if (this.#ports.isFair) this.producers.begin(input, turn);
+    this.producers.begin(input, turn);
     this.#running = undefined;
     this.#isRunningCharged = false;
     // Outcomes of effects and of calls to peers have their own backpressure.

@@ -15,7 +15,6 @@ import type { RetryLanes } from "./retry-lanes.ts";
 const ageStepMs = 1_000;
 
 export interface LocalMessagePorts {
-  readonly isFair: boolean;
   readonly ownerLoad: OwnerLoad;
   readonly admission: OwnerAdmission;
   readonly aside: RetryLanes;
@@ -35,7 +34,7 @@ export class LocalMessages {
   readonly #ports: LocalMessagePorts;
   readonly #queue: MessageQueue;
   /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
-  #lastInOrder: number;
+  #lastInOrder = 0;
   /** For some of the waiting messages, in order: when they were sent, or when this process found them. */
   readonly #sentAt = new Queue<{ readonly id: number; readonly at: number }>();
   #nextSentAt = 0;
@@ -55,7 +54,6 @@ export class LocalMessages {
     };
     this.#ports = ports;
     this.#queue = new MessageQueue(gate);
-    this.#lastInOrder = ports.isFair ? 0 : Infinity;
   }
 
   get isEmpty(): boolean {
@@ -101,7 +99,7 @@ export class LocalMessages {
   }
 
   #admits(id: number, isUrgent: boolean): boolean {
-    const { ownerLoad, admission, isFair } = this.#ports;
+    const { ownerLoad, admission } = this.#ports;
     if (!ownerLoad.hasHeavyOwners) return true;
     const message = this.#ports.state().local.get(id);
     if (message === undefined) return true;
@@ -109,7 +107,7 @@ export class LocalMessages {
     const receiver = this.#ports.receiverOf({ kind: "local", id })!;
     if (!isUrgent && admission.holdsMessageFrom(this.senderOf(id), receiver, message.request.method)) return false;
     // All owners wait for a message whose sender is unknown, and all channels for an inherited one.
-    const delaysAll = isFair ? id <= this.#lastInOrder : this.#isInherited(id);
+    const delaysAll = id <= this.#lastInOrder;
     return admission.admitsMessage(receiver, message.request.method, isUrgent || delaysAll);
   }
 

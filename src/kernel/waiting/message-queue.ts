@@ -1,5 +1,5 @@
 /**
- * The order of the messages that a node sends to itself. Without `fair`, it is the order of sending. With it, the owners that have sent
+ * The order of the messages that a node sends to itself. The owners that have sent
  * messages take turns, and two orders remain: one owner's messages run in the order of sending, and so do those for one service. If an
  * owner's oldest message is not the oldest for its service, the owner gives its turn to the message that is in the way.
  * A message that is not admitted is asked about again as *urgent* if it delays an owner that is not held back (admission.ts).

@@ -45,7 +45,7 @@ export function countPinned(
 }
 
 /**
- * A message counts for its sender, which only an app with `fair` stores. Otherwise it counts for its receiver, and so does one that waits
+ * A message counts for its sender, if that is stored. Otherwise it counts for its receiver, and so does one that waits
  * for a held-back owner, because it would make a shared service heavy.
  */
 function describeMessage(

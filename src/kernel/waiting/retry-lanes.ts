@@ -1,8 +1,8 @@
 /**
  * Retries without head-of-line blocking. An input whose handler failed is postponed: it gets a lane of its own for its
  * further tries, so that it holds up nothing else. Only later messages of the same sender to the same service stay
- * behind it: they follow into its lane, which keeps their order (K4). The node itself is one sender, unless the app is
- * `fair`: then each owner is one. A peer's message cannot wait outside of its
+ * behind it: they follow into its lane, which keeps their order (K4). Within the node, each owner is
+ * one sender. A peer's message cannot wait outside of its
  * channel, so it first becomes a message of this node to itself, in a turn that runs no handler. Nothing else here is
  * durable: after a restart, an input is where it was before it failed.
  */

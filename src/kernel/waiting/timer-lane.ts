@@ -1,11 +1,10 @@
 /**
  * The lane of timers: finds the timer that fires next, among those in the heap and those of sleeping keys. Each owner's timers fire by
- * their due time, and the owners take turns. Without `fair`, all timers have one owner.
+ * their due time, and the owners take turns.
  *
  * Timers that are due are *dealt* to their owners in the order of time. A million of them may sleep on disk, so each owner gets only a
  * window of those, and the dealing skips the rest to reach the other owners. When an owner has used up its window, a *refill* reads the
- * skipped part again, for all owners that have room. So nothing is stored for fairness, and it also works for the keys of older releases.
- * A sole owner needs no dealing, and takes its timers straight from the heap and the disk.
+ * skipped part again, for all owners that have room. So nothing is stored for fairness.
  */
 import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
@@ -44,7 +43,6 @@ export interface SleepingTimerSource {
 }
 
 export interface TimerPorts {
-  readonly isFair: boolean;
   readonly ownerLoad: OwnerLoad;
   readonly admission: OwnerAdmission;
   readonly onDisk: Pick<WorkOnDisk, "isReadable">;
@@ -93,8 +91,6 @@ export class TimerLane {
   #lastDealt: DueEntry = { dueAt: -Infinity, id: 0 };
   /** Each owner is ready, held or starved. */
   #owners = new Rotation<TimerOwner>();
-  /** The owner of all timers in an app without `fair`. It stays in the rotation also while no timer is due. */
-  readonly #soleOwner: TimerOwner | undefined;
   /** The owners that need a refill. */
   readonly #starved = new Set<TimerOwner>();
   #refill: Refill | undefined;
@@ -102,13 +98,10 @@ export class TimerLane {
   constructor(ports: TimerPorts, maxAsleep: number) {
     this.#ports = ports;
     this.#maxAsleep = maxAsleep;
-    this.#soleOwner = ports.isFair ? undefined : newOwner("");
-    if (this.#soleOwner !== undefined) this.#owners.enqueue(this.#soleOwner);
   }
 
   /** When `peek` may next find an input, in node time. */
   get dueAt(): number {
-    if (this.#soleOwner !== undefined) return this.#owners.first === undefined ? Infinity : this.#undealtAt;
     const needsRefill = this.#starved.size > 0 && this.#ports.onDisk.isReadable;
     if (this.#owners.first !== undefined || needsRefill) return 0;
     return this.#owners.size >= maxOwners ? Infinity : this.#undealtAt;
@@ -143,7 +136,6 @@ export class TimerLane {
   /** Forgets all timers. */
   clear(): void {
     this.#undealt.clear();
-    if (this.#soleOwner !== undefined) return;
     this.#owners = new Rotation();
     this.#starved.clear();
     this.#asleepCount = 0;
@@ -188,7 +180,6 @@ export class TimerLane {
   /** Call it once in each step. */
   advance(): void {
     if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
-    if (this.#soleOwner !== undefined) return;
     // Reading the first timer tells the next sweep where the entries of timers begin.
     void this.#ports.sleep()?.firstTimer;
     // One round of the event loop may have many steps, which share its time.
@@ -201,24 +192,14 @@ export class TimerLane {
 
   /** The next timer. It has a `need` if its key sleeps. */
   peek(): TurnInput | undefined {
-    if (this.#soleOwner === undefined) this.#deal(1);
+    this.#deal(1);
     for (let owner = this.#owners.first; owner !== undefined; owner = this.#owners.first) {
-      const timer = owner === this.#soleOwner ? this.#headOfAll() : this.#headOf(owner);
+      const timer = this.#headOf(owner);
       if (timer !== undefined && this.#mayBegin(timer)) return inputFor(timer);
-      if (timer === undefined && owner === this.#soleOwner) break;
       this.#owners.dequeue(owner);
       if (timer !== undefined) this.#owners.hold(owner);
       else if (owner.skipped !== undefined) this.#starved.add(owner);
       else this.#owners.delete(owner);
-    }
-    return undefined;
-  }
-
-  /** Drops outdated entries. While the disk fails, no sleeping timer is found, so those of awake keys go on. */
-  #headOfAll(): DueEntry | SleepingTimer | undefined {
-    for (let timer = this.#nextDue(); timer !== undefined; timer = this.#nextDue()) {
-      if ("entry" in timer || this.#isCurrent(timer)) return timer;
-      this.#undealt.shift();
     }
     return undefined;
   }
@@ -255,12 +236,11 @@ export class TimerLane {
    * heap for a whole rotation.
    */
   keyWoke(): void {
-    if (this.#soleOwner === undefined) this.#pop(this.#owners.first!);
+    this.#pop(this.#owners.first!);
   }
 
   /** Removes the timer that `peek` has returned. */
   shift(): void {
-    if (this.#soleOwner !== undefined) return void this.#undealt.shift();
     const owner = this.#owners.first!;
     this.#pop(owner);
     this.#owners.enqueue(owner);
@@ -297,7 +277,6 @@ export class TimerLane {
   }
 
   #nextAsleep(): SleepingTimer | undefined {
-    if (this.#soleOwner !== undefined) return this.#ports.sleep()?.firstTimer;
     this.#cursor ??= this.#ports.sleep()?.timersFrom("");
     return this.#cursor?.peek();
   }

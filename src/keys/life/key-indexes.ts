@@ -34,7 +34,6 @@ export class KeyIndexes {
   readonly isLive: boolean;
   /** For the simulator: called when a key in the heap has got new volatile fields (stale-volatiles.ts). */
   onRenewal: ((name: string) => void) | undefined;
-  readonly #app: AppDefinition;
   readonly #state: () => NodeState;
   readonly #hasSleepingKeys: boolean;
   /** Follows the table of keys that are awake. */
@@ -58,7 +57,6 @@ export class KeyIndexes {
   /** `loaded`: a state that the heap does not have yet. */
   constructor(heap: Heap, app: AppDefinition, sleepers: Sleepers, isLive: boolean, loaded?: NodeState) {
     const { kinds } = app;
-    this.#app = app;
     this.#state = () => loaded ?? (heap.root as NodeState);
     this.#hasSleepingKeys = app.hasSleepingKeys && sleepers.store.isAvailable;
     this.sleepers = sleepers;

@@ -1,5 +1,5 @@
 /**
- * Checks the order of a node's timers, and of its messages to itself. Without `fair`, each of the two has one order. With it, one owner's
+ * Checks the order of a node's timers, and of its messages to itself. One owner's
  * timers fire by their due time, one owner's messages keep their order, and so do the messages to one service.
  *
  * An input that fails or has to wait may be overtaken. From the first such input on, a process is held only to the order of one owner's
@@ -48,7 +48,7 @@ export class OrderWatch {
 
   #keepsOrder(earlier: LocalMessage, later: LocalMessage): boolean {
     if (keptFor(earlier) !== undefined || keptFor(later) !== undefined) return false;
-    const hasSameSender = !this.#view.options.app.fair || earlier.by === undefined || earlier.by === later.by;
+    const hasSameSender = earlier.by === undefined || earlier.by === later.by;
     // The rebuild of lists passes a message that waits for its receiver's backlog.
     if (this.#view.backlog.hasHeavyOwners && isRebuild(later)) return false;
     const service = serviceOf(earlier);
@@ -59,18 +59,15 @@ export class OrderWatch {
 
   #earlierTimer(id: number): number | undefined {
     if (this.#mayBeOvertaken) return undefined;
-    const { state, options } = this.#view;
+    const { state } = this.#view;
     const timer = state.timers.get(id)!;
     const isEarlier = (other: TimerState): boolean =>
       Number.isInteger(timer.dueAt) && other.dueAt === timer.dueAt
         ? other.id < id
         : other.dueAt < Math.floor(timer.dueAt);
-    const owner = options.app.fair ? ownerOf(state, timer) : "";
+    const owner = ownerOf(state, timer);
     if (owner === undefined) return undefined;
-    return findAmongOldest(
-      state.timers,
-      (other) => isEarlier(other) && (!options.app.fair || ownerOf(state, other) === owner),
-    );
+    return findAmongOldest(state.timers, (other) => isEarlier(other) && ownerOf(state, other) === owner);
   }
 }
 

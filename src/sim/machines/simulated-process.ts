@@ -65,7 +65,7 @@ export interface SimulatedNode {
   readonly warnsOfMistakes?: boolean;
   /** When keys fall asleep (KernelOptions). */
   sleepsNow(isIdle: boolean): boolean | "unlessBusy";
-  /** Whose turn it is, in an app with `fair`. Default: the owners come in rotation, as in production. */
+  /** Whose turn it is. Default: the owners come in rotation, as in production. */
   readonly chooseOwner?: ChooseOwner | undefined;
   runEffect(process: SimulatedProcess, request: EffectRequest): void;
   askEffect?(process: SimulatedProcess, key: string, position: NonNullable<EffectRequest["position"]>): void;

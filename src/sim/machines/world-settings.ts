@@ -99,7 +99,7 @@ export function sleepAtRandom(choices: ChoiceSource, { areLogsRead }: WorldSetti
 
 /**
  * Decides whose turn it is among the owners of one node. A run has the rotation of production, or draws each turn, or mostly follows drawn
- * priorities, so that one owner falls far behind. Nothing is drawn for an app without `fair`.
+ * priorities, so that one owner falls far behind.
  */
 export function ownersAtRandom(choices: ChoiceSource): ChooseOwner {
   const what = "owner";

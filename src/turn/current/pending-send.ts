@@ -25,7 +25,7 @@ export interface PendingSend extends OutgoingMessage {
   readonly sender: Sender | undefined;
   /** Whether its address or its arguments have something that older nodes cannot read (codec/newer-content.ts). */
   readonly needsFallback: boolean;
-  /** The owner that sends it, if it is for this node and the app is `fair`. */
+  /** The owner that sends it, if it is for this node . */
   readonly by: string | undefined;
   /** The name of the key that sends it, if that is the callee of a direct call. */
   readonly callee: string | undefined;
