@@ -11,11 +11,11 @@ import type { Chats } from "./chat.ts";
 class Page {
   readonly shownMs: number[] = [];
   readonly close: () => void;
-  readonly #chat: BrowserClient<Chats>[string];
+  readonly #chat: ReturnType<BrowserClient<Chats>["chats"]>;
   #onChange = (): void => {};
 
   constructor(port: number, key: string) {
-    this.#chat = browserClient<Chats>(`http://127.0.0.1:${port}`)[key]!;
+    this.#chat = browserClient<Chats>(`http://127.0.0.1:${port}`).chats(key);
     const view = this.#chat.view.live();
     this.close = view.subscribe(() => {
       const tokens = (view.now().value?.draft.length ?? 0) / token.length;

@@ -45,7 +45,8 @@ class Chat extends Service<typeof effects> {
 }
 
 const chats = app({ version: 1 })
-  .keyed(() => new Chat())
+  .keyed("chats/:key", Chat as new (key: string) => Chat, { wasUnnamed: true })
+  .http({ exactPaths: false })
   .outside(effects);
 export type Chats = typeof chats;
 
@@ -61,12 +62,12 @@ obey({
   port: () => node.address.http!.port,
   async open({ keys, messages }: { keys: string[]; messages: number }): Promise<void> {
     for (let from = 0; from < keys.length; from += 500)
-      await Promise.all(keys.slice(from, from + 500).map((key) => node.client(key).open(messages)));
+      await Promise.all(keys.slice(from, from + 500).map((key) => node.client("chats")(key).open(messages)));
   },
   /** The answers begin spread over a second. Returns the times of their tokens. */
   async answer({ keys, tokens }: { keys: string[]; tokens: number }): Promise<number[][]> {
     await Promise.all(
-      keys.map((key, at) => delay((at * 1_000) / keys.length).then(() => node.client(key).answer(tokens))),
+      keys.map((key, at) => delay((at * 1_000) / keys.length).then(() => node.client("chats")(key).answer(tokens))),
     );
     return keys.map((key) => yieldedMs[key]!);
   },

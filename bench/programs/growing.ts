@@ -142,7 +142,7 @@ export class Holder extends Service {
 export const growingApp = app({ version: 1 })
   .service("one", () => new Holder())
   .service("other", () => new Holder())
-  .keyed(() => new Holder());
+  .keyed("holders/:key", Holder as new (key: string) => Holder, { wasUnnamed: true });
 
 const stepsInRound = 400;
 const inFlight = 50;

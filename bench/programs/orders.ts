@@ -1,5 +1,5 @@
 /** The app of `npm run bench -- sleep`: orders of about 1 KB with two lists. One in ten waits for its payment in an `await`. */
-import { app, type Deferred, list, type Messages, Service } from "maceken";
+import { app, type DurableEvent, list, type Messages, Service } from "maceken";
 
 export const pageRows = 25;
 export const customers = 10_000;
@@ -27,7 +27,7 @@ export class Order extends Service {
   readonly customer: string;
   status: "open" | "closed" = "open";
   content: Content | undefined;
-  paid: Deferred<void> | undefined;
+  paid: DurableEvent<void> | undefined;
 
   constructor(id: string) {
     super();

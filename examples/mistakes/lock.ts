@@ -71,7 +71,7 @@ export function lockWorld(changed: {
   const clients = Object.entries(amounts);
   return world({
     nodes: {
-      locks: app({ version: 1 }).keyed(() => new kinds.Lock()),
+      locks: app({ version: 1 }).keyed("locks/:key", kinds.Lock as new (key: string) => Lock, { wasUnnamed: true }),
       store: app({ version: 1 }).service("counter", () => new kinds.Counter()),
       a: worker,
       b: worker,

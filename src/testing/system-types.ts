@@ -40,7 +40,11 @@ export type At<A, P> = P extends `${infer N}/${infer K}`
  * @group Supporting types
  */
 export type KeyedNodes<A> = {
-  [N in keyof A & string]: [KindsOf<ServicesOf<A[N]>>] extends [never] ? never : N;
+  [N in keyof A & string]: string extends keyof ServicesOf<A[N]>
+    ? N
+    : [KindsOf<ServicesOf<A[N]>>] extends [never]
+      ? never
+      : N;
 }[keyof A & string];
 
 /** Turns a union into an intersection. */

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, type Deferred, type Messages, Service } from "#maceken/index.js";
+import { app, type DurableEvent, type Messages, Service } from "#maceken/index.js";
 import { TestWorld } from "../lib/test-world.ts";
 
 const napMs = 5_000;
@@ -34,7 +34,7 @@ class Worker extends Service {
   } as Messages<Worker>;
   job: PromiseLike<unknown> | undefined;
   nap: PromiseLike<unknown> | undefined;
-  event: Deferred<void> | undefined;
+  event: DurableEvent<void> | undefined;
   ballast: number[] = [];
   wakes = 0;
   results: unknown[] = [];
@@ -177,7 +177,7 @@ class Worker extends Service {
 
 const shop = app({ version: 1 })
   .service("named", () => new Worker())
-  .keyed(() => new Worker());
+  .keyed("workers/:key", Worker as new (key: string) => Worker, { wasUnnamed: true });
 
 for (const name of ["named", "key"])
   describe(`in the service ${name}`, () => {

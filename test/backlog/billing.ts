@@ -131,7 +131,7 @@ class Gauge extends Service<typeof effects> {
   }
 }
 
-export default app({ version, failure: "hold", fair: true })
+export default app({ version, failure: "hold" })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/subscriptions/:id", Subscription, { needsOwner: true })
   .service("gauge", () => new Gauge())

@@ -82,8 +82,8 @@ function types(): void {
   // Without the class, or with `messages: Messages<…>`, the types cannot know.
   void [browserClient<Shop>("/api").orders.place.live, api.notes.add.live];
 
-  const carts = app({ version: 1 }).keyed(() => new Orders());
-  const cart = browserClient<typeof carts, typeof Orders>("/api")["ann"]!;
+  const carts = app({ version: 1 }).keyed("orders/:key", Orders as new (key: string) => Orders, { wasUnnamed: true });
+  const cart = browserClient<typeof carts, typeof Orders>("/api").orders("ann");
   void cart.count.live();
   // @ts-expect-error it writes
   void cart.place.live;

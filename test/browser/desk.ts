@@ -1,5 +1,5 @@
 /** The app that the tests of pages' calls use. It imports only the public interface, so that it can be copied into a program. */
-import { app, Rejection, Service, type Deferred, type Messages } from "#maceken/index.js";
+import { app, Rejection, Service, type DurableEvent, type Messages } from "#maceken/index.js";
 
 export class Desk extends Service<{}, string> {
   static readonly messages: Messages<Desk> = {
@@ -11,14 +11,14 @@ export class Desk extends Service<{}, string> {
     echo: { readOnly: true },
   };
   readonly placed: string[] = [];
-  waiting: Deferred<null> | undefined;
+  waiting: DurableEvent<null> | undefined;
 
   place(item: string): number {
     if (item === "") throw new Rejection("order something");
     return this.placed.push(`${item} for ${this.turn.sender.user}`);
   }
-  wait(): Deferred<null> {
-    return (this.waiting = this.turn.deferReply());
+  wait(): DurableEvent<null> {
+    return (this.waiting = this.turn.event());
   }
   release(): void {
     this.waiting!.resolve(null);
@@ -41,6 +41,6 @@ function authenticate({ headers }: Request): string | undefined {
 
 export const desks = app({ version: 1 })
   .service("desk", () => new Desk())
-  .keyed(() => new Desk())
+  .keyed("desks/:key", Desk as new (key: string) => Desk, { wasUnnamed: true })
   .http({ basePath: "/api", authenticate });
 export default desks;

@@ -25,7 +25,9 @@ class Product extends Service {
   }
 }
 
-const products = app({ version: 1 }).keyed(() => new Product());
+const products = app({ version: 1 })
+  .keyed("products/:key", Product as new (key: string) => Product, { wasUnnamed: true })
+  .http({ exactPaths: false });
 
 /** Returns a truthy value if it has dealt with the request. */
 type Rule = (request: IncomingMessage, response: ServerResponse) => unknown;
@@ -39,7 +41,7 @@ async function open(t: TestContext, options?: BrowserOptions) {
   });
   const api = browserClient<typeof products>(url, options);
   const count = (request: string): number => proxy.requests.filter((each) => each === request).length;
-  return { ...running, url, proxy, api, count, left: (key: string) => listened(t, api[key]!.left.live()) };
+  return { ...running, url, proxy, api, count, left: (key: string) => listened(t, api.products(key).left.live()) };
 }
 
 const hasOutage = (live: Live<unknown>, status: number): Promise<void> =>
@@ -103,7 +105,7 @@ test("a path that fails, hangs or is answered by something else stops no other q
     return request.url!.startsWith("/hangs/") && hanging.push(() => node.middleware(request, response));
   };
   const [fails, foreign, hangs, healthy] = [left("fails"), left("foreign"), left("hangs"), left("healthy")];
-  await node.client("healthy").stock();
+  await node.client("products")("healthy").stock();
   await shows(healthy, 1);
   await hasOutage(fails, 502);
   await hasOutage(foreign, 0);
@@ -124,16 +126,16 @@ test("tickets are renewed while the stream is open, and a guard that refuses one
   // Each step brings an event, or the page would take the stream for dead.
   while (steps < 4) {
     steps++;
-    await shows(clock, await node.client("clock").stock());
+    await shows(clock, await node.client("products")("clock").stock());
   }
   await shows(guarded, "MK_UNAUTHENTICATED");
-  await shows(kept, await node.client("kept").stock());
+  await shows(kept, await node.client("products")("kept").stock());
   assert.equal(count("GET /kept/left"), 2);
 });
 
 test("a proxy's 404 is an outage for loops and calls, and a framework's 404 for an unknown message is final", async (t) => {
   const { node, api, proxy, count } = await open(t);
-  const live = api["tea"]!.left.live();
+  const live = api.products("tea").left.live();
   const loop = live[Symbol.asyncIterator]();
   t.after(() => loop.return!());
   let stream: ServerResponse | undefined;
@@ -146,12 +148,12 @@ test("a proxy's 404 is an outage for loops and calls, and a framework's 404 for 
   stream!.destroy();
   await hasOutage(live, 404);
   assert.deepEqual([live.now().value, live.now().error], [0, undefined]);
-  const call = api["tea"]!.stock();
+  const call = api.products("tea").stock();
   await until("the call is repeated", () => count("POST /tea/stock") >= 3);
   proxy.rule = () => false;
-  assert.deepEqual([await call, (await next).value, await node.client("tea").left()], [1, 1, 1]);
+  assert.deepEqual([await call, (await next).value, await node.client("products")("tea").left()], [1, 1, 1]);
 
-  const { missing } = api["tea"] as any;
+  const { missing } = api.products("tea") as any;
   await assert.rejects(missing(), { status: 404, certainlyDidNotRun: true });
   await assert.rejects(missing.live()[Symbol.asyncIterator]().next(), { status: 404 });
 });
@@ -161,7 +163,7 @@ test("a call with `keep` stays stored while a proxy answers 404", async (t) => {
   withGlobals(t, { document, localStorage: { value: localStorage }, BroadcastChannel: { value: undefined } });
   const { api, proxy, count } = await open(t, { keep: "ann" });
   proxy.rule = (_, response) => response.writeHead(404).end();
-  const call = api["tea"]!.stock();
+  const call = api.products("tea").stock();
   await until("the call is repeated", () => count("POST /tea/stock") >= 3);
   assert.equal(Object.keys(localStorage).length, 1);
   proxy.rule = () => false;
@@ -171,12 +173,12 @@ test("a call with `keep` stays stored while a proxy answers 404", async (t) => {
 
 test("long arguments travel in a body, or in the URL if the POST is refused, and never run a message that writes", async (t) => {
   const { node, api, proxy } = await open(t);
-  const tea = api["tea"]!;
+  const tea = api.products("tea");
   await t.test("in a body", async (t) => {
     const size = listened(t, tea.size.live("ä".repeat(25_000)));
     await shows(size, 25_000);
     await shows(listened(t, tea.stock.live("x".repeat(5_000))), "MK_HTTP_METHOD");
-    assert.equal(await node.client("tea").stock(), 1);
+    assert.equal(await node.client("products")("tea").stock(), 1);
     await shows(size, 25_001);
   });
   proxy.rule = (request, response) =>
@@ -187,8 +189,11 @@ test("long arguments travel in a body, or in the URL if the POST is refused, and
 
 test("only the queries beyond a page's limits fail, until there is room", async (t) => {
   const { api, left } = await open(t);
-  const tooLong = listened(t, api["tea"]!.size.live("x".repeat(70_000)));
-  const leave = api["first"]!.left.live().subscribe(() => {});
+  const tooLong = listened(t, api.products("tea").size.live("x".repeat(70_000)));
+  const leave = api
+    .products("first")
+    .left.live()
+    .subscribe(() => {});
   t.after(leave);
   const lives = Array.from({ length: 100 }, (_, number) => left(`p${number}`));
   for (const live of lives.slice(0, 99)) await shows(live, 0);
@@ -208,7 +213,7 @@ test("a page that is left closes its request at once, and catches up when it is 
   window.dispatchEvent(new Event("pagehide"));
   assert.deepEqual(live.now(), { value: 0, error: undefined, isFresh: false });
   await until("nobody listens", async () => (await metric("live_listeners")) === 0);
-  await node.client("tea").stock();
+  await node.client("products")("tea").stock();
   window.dispatchEvent(new Event("pageshow"));
   await shows(live, 1);
 });
@@ -223,14 +228,14 @@ test("where the browser blocks site data, queries are live, and calls with `keep
   const { api, left } = await open(t, { keep: "ann" });
   const live = left("tea");
   await shows(live, 0);
-  assert.equal(await api["tea"]!.stock(), 1);
+  assert.equal(await api.products("tea").stock(), 1);
   assert.equal(live.now().value, 1);
 });
 
 test("a page reaches the keys `then` and `toJSON`, and its client is no promise", async (t) => {
   const { api, left } = await open(t);
-  for (const key of ["then", "toJSON"]) await shows(left(key), await api[key]!.stock());
+  for (const key of ["then", "toJSON"]) await shows(left(key), await api.products(key).stock());
   assert.equal(await Promise.resolve(api), api);
-  assert.equal(await Promise.resolve(api["then"]), api["then"]);
+  assert.equal(await Promise.resolve(api.products("then")), api.products("then"));
   assert.equal(typeof JSON.stringify(api), "string");
 });

@@ -109,7 +109,7 @@ class Counter extends Service<typeof effects> {
     this.log.push(`${to} ${outcome.ok}`);
   }
   lazy() {
-    const later = this.turn.deferReply<number>();
+    const later = this.turn.event<number>();
     this.waiting.push(later);
     return later;
   }

@@ -45,13 +45,13 @@ export type Step =
 export const logOf = (view: WorldView, team: string): string =>
   view.service<Team>("office/teams", team)?.log.join("") ?? "";
 
-export const office = (fair: boolean) => app({ version: 1, fair }).keyed("teams/:team", Team).outside(effects);
+export const office = () => app({ version: 1 }).keyed("teams/:team", Team).outside(effects);
 
 /** A client lets the team `a` take these steps. */
-export function teamWorld(fair: boolean, steps: readonly Step[], ...properties: Property[]) {
+export function teamWorld(steps: readonly Step[], ...properties: Property[]) {
   const clients = { ann: [call<typeof Team>("office/teams")("a").run(steps)] };
   return world({
-    nodes: { office: office(fair) },
+    nodes: { office: office() },
     clients,
     effects: { mail: () => [{ ok: true, value: undefined }] },
     properties,
@@ -63,9 +63,8 @@ export const inOrder = always("x is first", (view) => logOf(view, "y") === "" ||
 
 /** Each of these is right only if all messages, or all timers, have one order. */
 export const mistakes = {
-  messages: (fair: boolean) =>
+  messages: () =>
     teamWorld(
-      fair,
       [
         { asks: "b", to: [{ tells: "y", text: "2" }] },
         { tells: "w", text: "0" },
@@ -75,9 +74,8 @@ export const mistakes = {
       ],
       inOrder,
     ),
-  timers: (fair: boolean) =>
+  timers: () =>
     teamWorld(
-      fair,
       [
         { asks: "x", to: [{ after: 100, text: "1" }] },
         { asks: "y", to: [{ after: 101, text: "2" }] },
@@ -88,19 +86,17 @@ export const mistakes = {
 
 const tell = (team: string, texts: string): Step[] => [...texts].map((text) => ({ tells: team, text }));
 
-/** Each of these holds in every order that `fair` allows. */
+/** Each of these holds in every order that round robin allows. */
 export const promises = {
   "one owner's messages": () =>
-    teamWorld(true, [{ asks: "b", to: tell("w", "00") }, ...tell("x", "1"), ...tell("y", "2")], inOrder),
+    teamWorld([{ asks: "b", to: tell("w", "00") }, ...tell("x", "1"), ...tell("y", "2")], inOrder),
   "the messages to one service": () =>
     teamWorld(
-      true,
       [{ asks: "b", to: tell("x", "34") }, ...tell("w", "00"), ...tell("x", "12")],
       always("x keeps the order", (view) => "1234".startsWith(logOf(view, "x"))),
     ),
   "one owner's timers": () =>
     teamWorld(
-      true,
       [
         { asks: "b", to: [{ after: 150, text: "0" }] },
         { after: 200, text: "3" },

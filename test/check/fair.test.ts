@@ -1,5 +1,5 @@
 /**
- * Goal: the checker explores the orders that `fair` allows, no others, and only for such apps. Method: small worlds whose mistakes and
+ * Goal: the checker explores the orders that round robin among owners allows, and no others. Method: small worlds whose mistakes and
  * promises are known. agreement/orders.test.ts compares these orders with those of kernels.
  */
 import assert from "node:assert/strict";
@@ -9,11 +9,10 @@ import { Explorer } from "#maceken/check/trace/replay.js";
 import { logOf, mistakes, office, promises, type Team, teamWorld } from "./fair-worlds.ts";
 
 for (const [what, worldOf] of Object.entries(mistakes))
-  test(`relying on one order of all ${what} is a mistake only with \`fair\`, and its trace can be taken again`, async () => {
-    assert.equal((await check(worldOf(false))).violation, undefined);
-    const { property, trace } = (await check(worldOf(true))).violation!;
+  test(`relying on one order of all ${what} is a mistake , and its trace can be taken again`, async () => {
+    const { property, trace } = (await check(worldOf())).violation!;
     const actions = trace.map(({ action }) => action);
-    const again = Explorer.after(worldOf(true), {}, actions.slice(0, -1)).take(actions.length - 2, actions.at(-1)!);
+    const again = Explorer.after(worldOf(), {}, actions.slice(0, -1)).take(actions.length - 2, actions.at(-1)!);
     assert.deepEqual([property, again.property], ["x is first", "x is first"]);
   });
 
@@ -29,7 +28,7 @@ test("a timer that other owners' periodic timers pass leaves the world finite, a
     { after: 20, text: "1" },
   ];
   const fires = eventually("the timer fires", (view) => logOf(view, "a") === "1");
-  const { violation, states, gaps } = await check(teamWorld(true, steps, fires));
+  const { violation, states, gaps } = await check(teamWorld(steps, fires));
   assert.deepEqual([violation, gaps], [undefined, []]);
   assert.ok(states < 500, `${states} states`);
 });
@@ -37,7 +36,7 @@ test("a timer that other owners' periodic timers pass leaves the world finite, a
 test("what one owner's timer says about the time still orders the timers of another", async () => {
   const late = { asks: "b", to: [{ asks: "a", to: [{ after: 50, text: "2" }] }] };
   const ordered = always("a keeps the order", (view) => "12".startsWith(logOf(view, "a")));
-  assert.equal((await check(teamWorld(true, [{ after: 50, text: "1" }, late], ordered))).violation, undefined);
+  assert.equal((await check(teamWorld([{ after: 50, text: "1" }, late], ordered))).violation, undefined);
 });
 
 test("clients that own keys are still interchangeable", async () => {
@@ -47,7 +46,7 @@ test("clients that own keys are still interchangeable", async () => {
       { after: 10, text: "2" },
     ]),
   ];
-  const options = { nodes: { office: office(true) }, clients: { c1: callsOf("c1"), c2: callsOf("c2") } };
+  const options = { nodes: { office: office() }, clients: { c1: callsOf("c1"), c2: callsOf("c2") } };
   const whole = await check(world(options));
   const reduced = await check(world({ ...options, symmetric: [["c1", "c2"]] }));
   assert.equal(reduced.violation, undefined);

@@ -340,7 +340,9 @@ test("a keyed service is restarted only after a restart", async () => {
   const { add } = call<Cart>("carts/ann");
   const { violation } = await check(
     world({
-      nodes: { carts: app({ version: 1 }).keyed(() => new Cart()) },
+      nodes: {
+        carts: app({ version: 1 }).keyed("carts/:key", Cart as new (key: string) => Cart, { wasUnnamed: true }),
+      },
       clients: { ann: [add(), add()] },
       properties: [always("never", (view) => !view.service<Cart>("carts/ann")?.restarts)],
     }),

@@ -13,7 +13,7 @@ import { z } from "zod";
 import { findRaces } from "#maceken/check/generate/find-races.js";
 import { type Parameter, parameterWithSchema, valuesOfParameter } from "#maceken/check/generate/parameters.js";
 import { unsupportedIn } from "#maceken/check/generate/shapes.js";
-import { firstParameterName, Sources } from "#maceken/check/generate/sources.js";
+import { Sources } from "#maceken/check/generate/sources.js";
 import { noHints, valuesOfShape } from "#maceken/check/generate/values.js";
 import { app, Service } from "#maceken/index.js";
 import { scratchDirectory } from "../lib/scratch.ts";

@@ -35,7 +35,7 @@ class Voter extends Service {
   think(): void { this.thought = "yes"; this.hasThought = true; }
   recall(): string { return this.thought; }
 }
-export const votes = app({ version: 1 }).keyed(() => new Voter(), { sleep: false }).service("box", () => new Recorder());
+export const votes = app({ version: 1 }).keyed("voters/:key", Voter, { wasUnnamed: true, sleep: false }).service("box", () => new Recorder());
 const chair = appOf({ chair: Relay });
 export const inOrder = (parts: number, ...voters: string[]) => world({
   nodes: { votes: { app: votes, parts }, chair },
@@ -168,7 +168,7 @@ export class Tally extends Service {
   static readonly messages: Messages<Tally> = { count: true };
   async count(): Promise<void> { const sum = ref<Sum>("tally/a"); await sum.set((await sum.get()) + 1); }
 }
-export default app({ version: 1 }).keyed((key) => new Tally()).service("a", () => new Sum());`,
+export default app({ version: 1 }).keyed("tallys/:key", Tally, { wasUnnamed: true }).service("a", () => new Sum());`,
   );
   assertEnds(await folder.run("check", "tally.ts", "--no-trace"), exitCode.violated, /\.count\(\)/);
   const { stdout } = await folder.run("check", "tally.ts", "--print-world");

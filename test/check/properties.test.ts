@@ -221,7 +221,7 @@ test("a trace shows what came into an array and what left it, and nothing of how
   const put = script(({ kept }) => void kept.items.splice(1, 0, "x"));
   const take = script(({ kept, turn }) => {
     kept.items.splice(0, 1);
-    kept.takers.push(turn.deferReply());
+    kept.takers.push(turn.event());
     return kept.takers[0];
   });
   assert.deepEqual(await changesOf(put, take), [

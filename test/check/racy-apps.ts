@@ -119,7 +119,7 @@ export const twins: Readonly<Record<string, Twins>> = {
           this.balance -= cents;
         }
       }
-      export default app({ version: 1 }).keyed((owner) => new S()).outside(effects);`,
+      export default app({ version: 1 }).keyed("s/:owner", S, { wasUnnamed: true }).outside(effects);`,
     },
   },
   "a stale cache": {

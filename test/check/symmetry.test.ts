@@ -208,7 +208,7 @@ class Lock extends Service {
 }
 
 const shop = app({ version: 1 }).service("lock", () => new Lock());
-const carts = app({ version: 1 }).keyed(() => new Counter());
+const carts = app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true });
 const lock = call<Lock>("shop/lock");
 const customer = (name: string) =>
   function* (): Generator<ReturnType<typeof lock.give>, void, { value?: unknown }> {

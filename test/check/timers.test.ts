@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, check, eventually, sometimes, type WorldOptions } from "#maceken/check/check.js";
-import { ref, Service, type Deferred, type Timer } from "#maceken/index.js";
+import { ref, Service, type DurableEvent, type Timer } from "#maceken/index.js";
 import { at, type effects, it, worldOf } from "./one-service.ts";
 
 class Timers extends Service<typeof effects> {
@@ -18,7 +18,7 @@ class Timers extends Service<typeof effects> {
   count = 0;
   dirt = 0;
   timer: Timer | undefined;
-  waiting: { readonly answer: Deferred<void>; readonly since: number } | undefined;
+  waiting: { readonly answer: DurableEvent<void>; readonly since: number } | undefined;
   set(...delays: number[]) {
     for (const delay of delays) this.turn.schedule(this.note, delay, `${delay} `);
   }
@@ -76,7 +76,7 @@ class Timers extends Service<typeof effects> {
     this.turn.outside("pay", ++this.count);
   }
   wait(withClock = false) {
-    this.waiting = { answer: this.turn.deferReply<void>(), since: withClock ? this.turn.now() : 0 };
+    this.waiting = { answer: this.turn.event<void>(), since: withClock ? this.turn.now() : 0 };
     return this.waiting.answer;
   }
   expiring() {

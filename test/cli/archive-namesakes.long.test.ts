@@ -43,7 +43,7 @@ class Shop {
     const node = await startNode({
       ...(place.includes("://") ? { log: place } : { data: this.at(place) }),
       ...({ ...this.#options, ...options } as object),
-      app: app({ version: 1 }).keyed(() => new Counter()),
+      app: app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true }),
       name: "shop",
       onNote: (note) => void this.notes.push(note),
     });
@@ -58,7 +58,7 @@ class Shop {
     const startMs = Date.now();
     const node = await this.start(place, options);
     const { incarnation } = nodeInternals(node).kernel.view;
-    for (let i = 0; i < times; i++) for (const key of keys) await node.client(key).add();
+    for (let i = 0; i < times; i++) for (const key of keys) await node.client("counters")(key).add();
     const names = this.#options.parts === undefined ? ["shop"] : ["shop", "shop.1"];
     const isArchivedUntil = async (ms: number): Promise<boolean> => {
       await delay(200);
@@ -174,7 +174,7 @@ function writeKeyedApp({ folder }: Shop): void {
   folder.write("services.ts", servicesModule);
   const program = `import { app } from "maceken";
 import { Counter } from "./services.ts";
-export default app({ version: 1 }).keyed(() => new Counter());
+export default app({ version: 1 }).keyed("counters/:key", Counter, { wasUnnamed: true });
 `;
   folder.write("shop.ts", program);
 }
@@ -263,7 +263,7 @@ for (const isInDatabase of [false, true])
     const { replaced } = await shop.json("restore", "s3://bucket/nodes", ...target, "--parts", "2");
     assert.equal(replaced, undefined);
     const node = await shop.start(place, { parts: 2, archive: undefined });
-    assert.equal(await node.client("ann").add(), 4);
+    assert.equal(await node.client("counters")("ann").add(), 4);
     await node.stop();
     if (database === undefined) assert.ok(!readdirSync(shop.folder.path).some((name) => name.startsWith("maceken-")));
   });

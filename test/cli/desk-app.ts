@@ -61,7 +61,7 @@ export default app({ version: ${version} })
   .service("reports", () => new Reports())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket)
-  .keyed(() => new Note())
+  .keyed("notes/:key", Note, { wasUnnamed: true }).http({ exactPaths: false })
   .outside(effects);
 `;
 }

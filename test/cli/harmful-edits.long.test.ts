@@ -14,7 +14,7 @@ export class Tickets extends Service {
   take() { this.turn.schedule(this.expire, 3_600_000, "ann"); return this.next(); }
   async expire(${parameters}) { await this.turn.sleep(1); }
 }
-export default app({ version: 1 }).keyed(() => new Tickets());
+export default app({ version: 1 }).keyed("tickets/:key", Tickets, { wasUnnamed: true }).http({ exactPaths: false });
 `;
 const counter = (field: string): string => `${field} = 0; next() { return ++this.${field}; }`;
 const keys = ["a", "b", "c", "d", "e"];

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import {
   app,
-  type Deferred,
+  type DurableEvent,
   direct,
   effect,
   type EffectContext,
@@ -117,7 +117,7 @@ class Order extends Service<typeof effects> {
   };
   readonly id: string;
   status = "new";
-  delivered: (Reply<string> & Deferred<string>) | undefined;
+  delivered: (Reply<string> & DurableEvent<string>) | undefined;
 
   constructor(id: string) {
     super();

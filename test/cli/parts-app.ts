@@ -25,7 +25,7 @@ class Cart extends Service<typeof effects> {
 }
 export default app({ version: 1 })
   .service("totals", () => new Counter())
-  .keyed(() => new Cart())
+  .keyed("carts/:key", Cart, { wasUnnamed: true }).http({ exactPaths: false })
   .outside(effects)
   .metrics({ notes_total: ({ totals }) => totals.count, carts: (carts) => Object.keys(carts).length });
 `;

@@ -19,7 +19,7 @@ export class Counter extends Service {
   about() { return { pid: process.pid, version: ${version}, execArgv: process.execArgv }; }
   ${more}
 }
-export default app({ version: ${version} }).keyed(() => new Counter());
+export default app({ version: ${version} }).keyed("counters/:key", Counter, { wasUnnamed: true }).http({ exactPaths: false });
 `;
 }
 

@@ -48,7 +48,7 @@ export default app({ version: 1 })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket)
   .keyed("process/:id", Plain)
-  .keyed(() => new Plain(), { sleep: true });
+  .keyed("plains/:key", Plain, { wasUnnamed: true, sleep: true }).http({ exactPaths: false });
 `;
 
 const folder = new Folder();

@@ -11,7 +11,7 @@ import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 
 const program = `import { appendFileSync } from "node:fs";
-import { app, effect, list, ref, Service, type Deferred, type Messages } from "maceken";
+import { app, effect, list, ref, Service, type DurableEvent, type Messages } from "maceken";
 const effects = { mail: effect(async (_, text: string) => appendFileSync("mails", text)) };
 export class Doc extends Service<typeof effects> {
   static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true, ask: true, die: true };
@@ -30,7 +30,7 @@ export class Doc extends Service<typeof effects> {
 }
 export class Index extends Service {
   static readonly messages: Messages<Index> = { count: { readOnly: true }, hold: true, held: { readOnly: true }, release: true };
-  readonly waiting: Deferred<void>[] = [];
+  readonly waiting: DurableEvent<void>[] = [];
   async hold() { const event = this.turn.event<void>(); this.waiting.push(event); await event; }
   held() { return this.waiting.length; }
   release() { for (const event of this.waiting.splice(0)) event.resolve(); }

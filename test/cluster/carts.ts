@@ -1,6 +1,6 @@
 /** A keyed app with a named service, and an ordinary node to talk with, for the tests of parts. */
 import type { TestContext } from "node:test";
-import { app, type Deferred, type Messages, partOf, ref, Rejection, Service } from "maceken";
+import { app, type DurableEvent, type Messages, partOf, ref, Rejection, Service } from "maceken";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 export class Cart extends Service {
@@ -17,7 +17,7 @@ export class Cart extends Service {
     unfit: true,
   };
   readonly items: unknown[] = [];
-  waiting: Deferred<string> | undefined;
+  waiting: DurableEvent<string> | undefined;
 
   add(item: unknown): number {
     return this.items.push(item);
@@ -40,9 +40,9 @@ export class Cart extends Service {
   fail(): void {
     throw new Error("broken");
   }
-  wait(): Deferred<string> {
+  wait(): DurableEvent<string> {
     this.items.push("waits");
-    return (this.waiting = this.turn.deferReply());
+    return (this.waiting = this.turn.event());
   }
   release(): void {
     this.waiting!.resolve("released");
@@ -56,7 +56,8 @@ export class Cart extends Service {
 export const carts = (version = 1) =>
   app({ version })
     .service("list", () => new Cart())
-    .keyed(() => new Cart());
+    .keyed("carts/:key", Cart as new (key: string) => Cart, { wasUnnamed: true })
+    .http({ exactPaths: false });
 
 export const outside = app({ version: 1 }).service("cart", () => new Cart());
 

@@ -32,7 +32,7 @@ test("a page shows keys of all parts, has seen its own write when the call retur
   const lives = keys.map((key) => listened<unknown>(t, api[key].list.live()));
   for (const [at, key] of keys.entries()) {
     await shows(lives[at]!, []);
-    await last.client(key).add("by another");
+    await last.client("carts")(key).add("by another");
     await shows(lives[at]!, ["by another"]);
     await api[key].add("by the page");
     assert.deepEqual(lives[at]!.now().value, ["by another", "by the page"]);
@@ -42,6 +42,6 @@ test("a page shows keys of all parts, has seen its own write when the call retur
   await api[keys[1]!].add("while a part is away");
   await shows(lives[1]!, ["by another", "by the page", "while a part is away"]);
   assert.deepEqual([lives[4]!.now().value, lives[4]!.now().isFresh], [["by another", "by the page"], false]);
-  await (await start(3)).client(keys[4]!).add("later");
+  await (await start(3)).client("carts")(keys[4]!).add("later");
   await shows(lives[4]!, ["by another", "by the page", "later"]);
 });

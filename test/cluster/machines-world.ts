@@ -23,7 +23,7 @@ export class Counter extends Service {
   spoil() { this.isSpoilt = true; }
   upgraded() { ${upgraded} }
 }
-export default app({ version: ${version} }).keyed(() => new Counter());
+export default app({ version: ${version} }).keyed("counters/:key", Counter, { wasUnnamed: true }).http({ exactPaths: false });
 `;
 // Classes are stored with the name of their module, which is relative to its package.
 for (const [name, text] of Object.entries({

@@ -47,22 +47,25 @@ test("services cannot see parts: senders, addresses and answers are as in one pi
     const failure = ({ name, code, message, details, certainlyDidNotRun }: any) =>
       ({ name, code, message, details, certainlyDidNotRun }) as unknown;
     const seen = [
-      await node.client(a, { user: "ann" }).who(),
-      await node.client(a).ask(`carts/${b}`, "who"),
-      await node.client(a).ask("carts/list", "who"),
+      await node.client("carts", { user: "ann" })(a).who(),
+      await node.client("carts")(a).ask(`carts/${b}`, "who"),
+      await node.client("carts")(a).ask("carts/list", "who"),
       await node.client("list").ask(`carts/${b}`, "who"),
       await cart.ask(`carts/${b}`, "who"),
-      await node.client(b).ask("other/cart", "who"),
+      await node.client("carts")(b).ask("other/cart", "who"),
       await cart.ask(`carts/${b}`, "refuse").catch(failure),
-      await node.client(b).ask("other/cart", "refuse").catch(failure),
-      await node.client(b).refuse().catch(failure),
-      await (node.client(b) as any).missing().catch(failure),
+      await node.client("carts")(b).ask("other/cart", "refuse").catch(failure),
+      await node.client("carts")(b).refuse().catch(failure),
+      await (node.client("carts")(b) as any).missing().catch(failure),
       [node.name, node.part],
     ];
     await cart.tell(`carts/${b}`, upTo(300));
-    await node.client(a).tell("other/cart", upTo(300));
-    await until("all arrive", async () => (await cart.list()).length + (await node.client(b).list()).length === 600);
-    assert.deepEqual([await cart.list(), await node.client(b).list()], [upTo(300), upTo(300)]);
+    await node.client("carts")(a).tell("other/cart", upTo(300));
+    await until(
+      "all arrive",
+      async () => (await cart.list()).length + (await node.client("carts")(b).list()).length === 600,
+    );
+    assert.deepEqual([await cart.list(), await node.client("carts")(b).list()], [upTo(300), upTo(300)]);
     const peersOfOther = Array.from(coreOf(nodeInternals(other).kernel).channels.all(), ({ peer }) => peer);
     return [...seen, peersOfOther, notes.length];
   };
@@ -103,11 +106,11 @@ test("a part that stops and starts again fails no request, with a key or without
   const first = await start("0/2");
   let second = await start("1/2");
   const [key, waiter] = [keyIn(1, 2), keyIn(1, 2, "w")];
-  const waiting = first.client(waiter).wait();
+  const waiting = first.client("carts")(waiter).wait();
   let sent = 0;
   let isOver = false;
   const senders = upTo(8).map(async () => {
-    while (!isOver) await first.client(key).add(++sent);
+    while (!isOver) await first.client("carts")(key).add(++sent);
   });
   for (const _ of upTo(3)) {
     const before = sent;
@@ -117,8 +120,8 @@ test("a part that stops and starts again fails no request, with a key or without
   }
   isOver = true;
   await Promise.all(senders);
-  assert.deepEqual(await second.client(key).list(), upTo(sent));
-  await second.client(waiter).release();
+  assert.deepEqual(await second.client("carts")(key).list(), upTo(sent));
+  await second.client("carts")(waiter).release();
   assert.equal(await waiting, "released");
 });
 
@@ -127,7 +130,9 @@ test("parts that start together, and so dial each other at once, fail no request
   const keys = [0, 1, 2, 3].map((index) => keyIn(index, 4));
   for (const round of upTo(4)) {
     const parts = await Promise.all(keys.map((_, index) => startNode({ ...common, part: `${index}/4` })));
-    const added = await Promise.allSettled(parts.flatMap((part) => keys.map((key) => part.client(key).add(round))));
+    const added = await Promise.allSettled(
+      parts.flatMap((part) => keys.map((key) => part.client("carts")(key).add(round))),
+    );
     await Promise.all(parts.map((part) => part.stop()));
     assert.deepEqual(
       added.filter(({ status }) => status === "rejected"),
@@ -139,16 +144,22 @@ test("parts that start together, and so dial each other at once, fail no request
 test("when a connection between parts breaks, a request with a key goes on, and one without says that it may have run", async () => {
   const { node } = await started(carts(), { name: "carts", parts: 2 });
   const [a, b] = [keyIn(1, 2, "a"), keyIn(1, 2, "b")];
-  const keyed = node.client(a, { idempotencyKey: "once" }).wait();
-  const plain = assert.rejects(node.client(b).wait(), { code: "MK_CLIENT_STOPPED", certainlyDidNotRun: false });
-  assert.deepEqual(await node.client(b).list(), ["waits"]);
+  const keyed = node.client("carts", { idempotencyKey: "once" })(a).wait();
+  const plain = assert.rejects(node.client("carts")(b).wait(), {
+    code: "MK_CLIENT_STOPPED",
+    certainlyDidNotRun: false,
+  });
+  assert.deepEqual(await node.client("carts")(b).list(), ["waits"]);
   const { kernel, driver } = nodeInternals(node);
   coreOf(kernel).peers.closePeer("carts.1");
   driver.step({ kind: "tick" });
   await plain;
-  await node.client(a).release();
+  await node.client("carts")(a).release();
   assert.equal(await keyed, "released");
-  assert.deepEqual([await node.client(a).list(), await node.client(b).list()], [["waits"], ["waits"]]);
+  assert.deepEqual(
+    [await node.client("carts")(a).list(), await node.client("carts")(b).list()],
+    [["waits"], ["waits"]],
+  );
 });
 
 test("messages of a newer version wait until the other part has followed", async () => {
@@ -158,14 +169,14 @@ test("messages of a newer version wait until the other part has followed", async
     (await started(carts(version), { name: "carts", part, data, onNote: (n) => notes.push(n.message) })).node;
   const [newer, older] = [await start("0/2", 2), await start("1/2", 1)];
   const [here, there] = [keyIn(0, 2), keyIn(1, 2)];
-  await newer.client(here).tell(`carts/${there}`, ["new"]);
-  await older.client(there).tell(`carts/${here}`, ["old"]);
-  await until("the older message arrives", async () => (await newer.client(here).list()).length === 1);
-  assert.deepEqual(await newer.client(there).list(), []);
+  await newer.client("carts")(here).tell(`carts/${there}`, ["new"]);
+  await older.client("carts")(there).tell(`carts/${here}`, ["old"]);
+  await until("the older message arrives", async () => (await newer.client("carts")(here).list()).length === 1);
+  assert.deepEqual(await newer.client("carts")(there).list(), []);
   assert.ok(notes.includes("messages for carts.1 wait until it runs version 2 of the app"));
   await older.stop();
   await start("1/2", 2);
-  await until("the newer message arrives", async () => (await newer.client(there).list()).length === 1);
+  await until("the newer message arrives", async () => (await newer.client("carts")(there).list()).length === 1);
 });
 
 test("while parts drain, a suspended call still gets the async answer of another part", async () => {
@@ -174,15 +185,15 @@ test("while parts drain, a suspended call still gets the async answer of another
   const [here, there] = [keyIn(0, 2), keyIn(1, 2)];
   const { node: alone } = await started(carts(), { ...common, part: "0/2" });
   alone
-    .client(here)
+    .client("carts")(here)
     .ask(`carts/${there}`, "ask", `carts/${here}`, "add", "done")
     .catch(() => {});
-  await alone.client(here).list();
+  await alone.client("carts")(here).list();
   await alone.stop();
   const { node } = await started(carts(), { ...common, parts: 2, drainFrames: true });
   await until("the call has ended", () => coreOf(nodeInternals(node).kernel).state.suspended!.size === 0);
-  assert.deepEqual(await node.client(here).list(), ["done"]);
-  await assert.rejects(node.client(there).ask(`carts/${here}`, "list"), { code: "MK_HELD_BACK" });
+  assert.deepEqual(await node.client("carts")(here).list(), ["done"]);
+  await assert.rejects(node.client("carts")(there).ask(`carts/${here}`, "list"), { code: "MK_HELD_BACK" });
 });
 
 test("a start with other parts than the data have is refused, and so are options that make no sense", async () => {

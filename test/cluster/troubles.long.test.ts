@@ -269,7 +269,7 @@ test("the requests that wait for one part do not crowd out those for another", a
   const [front] = [await start("0/4"), await start("1/4")];
   const { kernel, driver } = nodeInternals(front);
   Object.assign(kernel.view.limits, { maxWaitingRequests: 8 });
-  const ask = (part: number) => front.client(keyIn(part, 4)).list();
+  const ask = (part: number) => front.client("carts")(keyIn(part, 4)).list();
   await ask(1);
   for (let i = 0; i < 8; i++) ask(2).catch(() => {});
   await assert.rejects(ask(2), { code: "MK_HELD_BACK", message: /8 requests wait for carts\.2/ });

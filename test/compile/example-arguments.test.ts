@@ -23,7 +23,6 @@ test("example arguments follow the types of the parameters", () => {
        nothing(value: null | undefined | (() => void), when: Date, { a }: { a: 1 }) {}
      }`,
   );
-  assert.deepEqual(types.messagesOf("Shop"), ["place", "all"]);
   types.add("plain.js", "class Plain { add(by, { x }) {} }");
   const line = (next: unknown) => ({ item: "apples", count: 1, "in stock": true, next });
   const expected: [string, string, unknown][] = [

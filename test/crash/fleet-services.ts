@@ -2,7 +2,7 @@
  * The workload of a whole fleet: a ring of nodes, one service each. A request at any of them goes once around the ring, numbered anew on
  * each channel, and is answered when it is home again. Each stage keeps what it needs to show every loss, repetition and disorder.
  */
-import { app, ref, Service, type App, type Deferred, type Messages, type Ref } from "maceken";
+import { app, ref, Service, type App, type DurableEvent, type Messages, type Ref } from "maceken";
 
 export interface StageState {
   readonly kind: "stage";
@@ -23,7 +23,7 @@ export class Stage extends Service {
   readonly next: Ref<Stage>;
   readonly received: number[] = [];
   readonly home: string[] = [];
-  readonly waiting = new Map<string, Deferred<number>>();
+  readonly waiting = new Map<string, DurableEvent<number>>();
   readonly fired = new Map<string, number>();
   sent = 0;
   passed = 0;
@@ -35,8 +35,8 @@ export class Stage extends Service {
   }
 
   /** Answers its place among the requests of this stage that came home. */
-  add(id: string): Deferred<number> {
-    const deferred = this.turn.deferReply<number>();
+  add(id: string): DurableEvent<number> {
+    const deferred = this.turn.event<number>();
     this.waiting.set(id, deferred);
     this.turn.schedule(this.onTimer, 1 + Math.floor(this.turn.random() * 200), id);
     this.#send(this.name, id);

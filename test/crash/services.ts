@@ -9,7 +9,7 @@ import {
   Rejection,
   Service,
   type App,
-  type Deferred,
+  type DurableEvent,
   type EffectContext,
   type Messages,
   type Outcome,
@@ -128,14 +128,14 @@ export class Sink extends Service {
   readonly third: Ref<Third> = ref<Third>("c/third");
   readonly numbers: number[] = [];
   readonly ids: string[] = [];
-  readonly waiting = new Map<number, Deferred<number>>();
+  readonly waiting = new Map<number, DurableEvent<number>>();
 
-  take(number: number, id: string, filler: string): number | Deferred<number> {
+  take(number: number, id: string, filler: string): number | DurableEvent<number> {
     this.numbers.push(number);
     this.ids.push(id);
     if (isRefused(number)) throw new Rejection("every seventh", { number, filler: filler.length });
     if (!isConsulted(number)) return number * 2;
-    const deferred = this.turn.deferReply<number>();
+    const deferred = this.turn.event<number>();
     this.waiting.set(number, deferred);
     this.turn.when(this.third.consult(number), this.onConsulted, number);
     return deferred;

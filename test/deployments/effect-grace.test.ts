@@ -40,7 +40,8 @@ describe("startNode", () => {
     };
     const effects = { work: effect(work, { timeoutMs: Infinity }) };
     const jobs = app({ version: 1 })
-      .keyed(() => new Job())
+      .keyed("jobs/:key", Job as new (key: string) => Job, { wasUnnamed: true })
+      .http({ exactPaths: false })
       .outside(effects);
     const data = mkdtempSync(join(root, "data-"));
     const start = async (more: object = {}) => {

@@ -100,7 +100,7 @@ for (const sleeps of [false, true])
 it("named services, keys without a kind and inherited steps count", () => {
   const before = `class Priced extends Service { static messages = { add: true }; price = 12; add() { this.price++; } upgraded(from) { ${toCents} } }
     class Bank extends Priced { upgraded(from) { super.upgraded(from); } }`;
-  for (const declares of ['.service("bank", () => new Bank())', ".keyed(() => new Bank())"]) {
+  for (const declares of ['.service("bank", () => new Bank())', '.keyed("banks/:key", Bank, { wasUnnamed: true })']) {
     const at = (version: number, takesBack = false): Version =>
       release(version, undefined, { before, declares, takesBack });
     const shop = new VersionedNode(at(1), true);

@@ -44,5 +44,6 @@ class Loop extends Service<typeof effects> {
 }
 
 export default app({ version: 1 })
-  .keyed(() => new Loop())
+  .keyed("loops/:key", Loop as new (key: string) => Loop, { wasUnnamed: true })
+  .http({ exactPaths: false })
   .outside(effects);

@@ -46,7 +46,6 @@ for (const [what, options, orgs, expected] of [
     "aaaab",
     "a@0 a@0 a@1000 b@1000 a@2000",
   ],
-  ["a rate and a spacing both hold", { rate: { count: 2, per: 100 }, spacingMs: 30 }, "aaaa", "a@0 a@30 a@100 a@130"],
   ["each key has its own rate", { perKey: { ...byOrg, rate: { count: 1, per: 50 } } }, "aabb", "a@0 b@0 a@50 b@50"],
 ] as const)
   test(what, async () => {
@@ -78,7 +77,7 @@ test("the shares of the parts add up to the rate", () => {
 const onePerSecond = { count: 1, per: 1_000 };
 
 test("every rate counts from the moment at which a try really starts", async () => {
-  for (const options of [{ rate: onePerSecond }, { spacingMs: 1_000 }, { perKey: { ...byOrg, rate: onePerSecond } }]) {
+  for (const options of [{ rate: onePerSecond }, { perKey: { ...byOrg, rate: onePerSecond } }]) {
     const { ask, advance, starts, slowStepsMs } = queueOf(options);
     slowStepsMs.push(0, 600);
     ask("aaa");

@@ -123,11 +123,9 @@ for (const [count, per, parts] of [
 
 test("a part that cannot use a start leaves it to the others", async () => {
   const perKey = { key: () => "all", rate: { count: 1, per: "1 h" } };
-  for (const options of [{ perKey }, { spacingMs: "1 h" }]) {
-    await using office = await officeOf(1, 1_000, 2, options);
-    await office.deskIn(0).queue(5);
-    await office.system.advance(1_000);
-    await office.deskIn(1).print();
-    assert.deepEqual(office.printed(), [1, 1]);
-  }
+  await using office = await officeOf(1, 1_000, 2, { perKey });
+  await office.deskIn(0).queue(5);
+  await office.system.advance(1_000);
+  await office.deskIn(1).print();
+  assert.deepEqual(office.printed(), [1, 1]);
 });

@@ -422,7 +422,7 @@ describe("pending work whose method is gone", () => {
       open = false; outcomes = [];
       static messages = { begin: true, wait: { guard: (bank) => bank.open, otherwise: "defer" }, slow: true, answer: true };
       begin() { this.turn.schedule(this.onTimer, 1000, "x"); this.turn.every(this.onTick, 400); this.turn.when(ref("a/bank").slow(), this.onOutcome, 1); }
-      slow() { this.deferred = this.turn.deferReply(); return this.deferred; }
+      slow() { this.deferred = this.turn.event(); return this.deferred; }
       answer() { this.deferred.resolve("late"); }
       wait() { return "waited"; }
       onTimer() {} onTick() {} onOutcome(outcome) { this.outcomes.push(outcome.value); }

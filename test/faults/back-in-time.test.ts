@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { app, ref, Service, type DurableEvent, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -25,14 +25,14 @@ class Desk extends Service {
   };
   got: string[] = [];
   outcomes: string[] = [];
-  kept: { readonly item: string; readonly deferred: Deferred<string> }[] = [];
+  kept: { readonly item: string; readonly deferred: DurableEvent<string> }[] = [];
   put(item: string): string {
     this.got.push(item);
     return `got ${item}`;
   }
-  keep(item: string): Deferred<string> {
+  keep(item: string): DurableEvent<string> {
     this.got.push(item);
-    const deferred = this.turn.deferReply<string>();
+    const deferred = this.turn.event<string>();
     this.kept.push({ item, deferred });
     return deferred;
   }

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   app,
-  type Deferred,
+  type DurableEvent,
   finalCall,
   MaceKenError,
   ref,
@@ -67,7 +67,7 @@ class Till extends Service<typeof effects> {
   };
   paid = 0;
   isOpen = false;
-  answer: Deferred<string> | undefined;
+  answer: DurableEvent<string> | undefined;
 
   atOnce(): void {
     this.paid++;
@@ -107,9 +107,9 @@ class Till extends Service<typeof effects> {
     this.paid++;
     return this.turn.outside("fax") as Reply<string>;
   }
-  defersAnswer(): Deferred<string> {
+  defersAnswer(): DurableEvent<string> {
     this.paid++;
-    this.answer = this.turn.deferReply<string>();
+    this.answer = this.turn.event<string>();
     this.turn.schedule(this.giveAnswer, 5);
     return this.answer;
   }

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, type Deferred, type MaceKenError, ref, Service, type Messages, type Reply } from "#maceken/index.js";
+import { app, type DurableEvent, type MaceKenError, ref, Service, type Messages, type Reply } from "#maceken/index.js";
 import { statusOf } from "#maceken/node/http/http-errors.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
@@ -71,13 +71,13 @@ class Till extends Service {
     void this.relay(node, refusal, event);
     return event;
   }
-  defersAnswer(node: string, refusal: Refusal): Deferred<void> {
+  defersAnswer(node: string, refusal: Refusal): DurableEvent<void> {
     this.paid++;
-    const answer = this.turn.deferReply<void>();
+    const answer = this.turn.event<void>();
     void this.relay(node, refusal, answer);
     return answer;
   }
-  private async relay(node: string, refusal: Refusal, to: Pick<Deferred<void>, "reject">): Promise<void> {
+  private async relay(node: string, refusal: Refusal, to: Pick<DurableEvent<void>, "reject">): Promise<void> {
     try {
       await ask(node, refusal);
     } catch (error) {
@@ -100,7 +100,8 @@ class Till extends Service {
 const shop = app({ version: 1 })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
-  .keyed(() => new Till());
+  .keyed("tills/:key", Till as new (key: string) => Till, { wasUnnamed: true })
+  .http({ exactPaths: false });
 
 /** No message can be deferred, so `isDeferred` fails with an error whose status is 503. */
 function open(): Record<"a" | "b", TestNode> {

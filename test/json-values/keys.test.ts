@@ -8,7 +8,7 @@ import { Counter } from "../lib/services.ts";
 
 const root = scratchDirectory("keys");
 
-const keyed = app({ version: 1 }).keyed(() => new Counter());
+const keyed = app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true });
 const named = app({ version: 1 }).service("ann", () => new Counter());
 
 const starts: Readonly<Record<string, (data: string) => any>> = {

@@ -61,7 +61,7 @@ export const startUses: Uses<string> = {
 /** Nothing connects, because no effect runs. */
 const pool: any = { connect() {}, on() {} };
 
-const effectOptions = "tries retryDelayMs maxRetryDelayMs timeoutMs concurrency spacingMs perKey rate markStarts";
+const effectOptions = "tries retryDelayMs maxRetryDelayMs timeoutMs concurrency perKey rate markStarts";
 
 export const settingUses: Uses<undefined> = {
   duration: (value) => duration(value),

@@ -8,7 +8,7 @@ import {
   Rejection,
   Service,
   watch,
-  type Deferred,
+  type DurableEvent,
   type Messages,
   type Outcome,
   type Ref,
@@ -126,12 +126,12 @@ export class Worker extends Service<typeof workerEffects> {
   readonly when = new Date(0);
   readonly bytes = new Uint8Array(8);
   pair = { left: 1, right: { deep: "x" } };
-  readonly held: Deferred<string>[] = [];
+  readonly held: DurableEvent<string>[] = [];
   #secret = 0;
-  readonly slowly: [Deferred<number>, number][] = [];
+  readonly slowly: [DurableEvent<number>, number][] = [];
   bulk = "";
 
-  order(order: Order): number | Deferred<number> {
+  order(order: Order): number | DurableEvent<number> {
     const { kind, item, to, via, ms = 0, count = 0 } = order;
     this.orders++;
     this.orderOf.set(item, this.orders);
@@ -195,7 +195,7 @@ export class Worker extends Service<typeof workerEffects> {
       case "nothing":
         break;
       case "slow": {
-        const deferred = this.turn.deferReply<number>();
+        const deferred = this.turn.event<number>();
         this.slowly.push([deferred, this.orders]);
         this.turn.schedule(this.answerAtLast, ms);
         return deferred;
@@ -232,8 +232,8 @@ export class Worker extends Service<typeof workerEffects> {
     this.#note(this.told, to, item);
     return ref<Worker>(`${to}/worker`).ask(item);
   }
-  hold(item: string): Deferred<string> {
-    const deferred = this.turn.deferReply<string>();
+  hold(item: string): DurableEvent<string> {
+    const deferred = this.turn.event<string>();
     this.held.push(deferred);
     this.turn.schedule(this.release, 3, this.#got(item));
     return deferred;

@@ -30,7 +30,7 @@ const hold = script(({ kept }, who, amount) => {
   return `${who}:${amount}`;
 });
 const note = script(({ kept }, text) => void kept.push(text));
-const never = script(({ turn }) => turn.deferReply());
+const never = script(({ turn }) => turn.event());
 
 /** Checks, waits, acts: what nobody must come between. */
 class Seats extends Service {
@@ -268,7 +268,7 @@ class Shop extends Service {
     return `${await this.stored!}${await this.stored!}`;
   }
   async delayed(): Promise<string> {
-    const { promise } = { promise: this.turn.deferReply<string>() };
+    const { promise } = { promise: this.turn.event<string>() };
     this.answer = promise;
     return promise as never;
   }

@@ -83,7 +83,7 @@ class Cart extends Service {
   }
 }
 
-const carts = app({ version: 1 }).keyed((key) => new Cart(key));
+const carts = app({ version: 1 }).keyed("carts/:key", Cart, { wasUnnamed: true });
 
 function start(): { readonly world: TestWorld; readonly node: TestNode; readonly keys: () => string[] } {
   const world = new TestWorld();
@@ -150,7 +150,7 @@ test("what only reads, is refused or fails leaves no service behind", () => {
 const shops = appOf({ shop: Scripted });
 const sell = script((_, key, item) => void ref<Cart>("carts", key).add(item));
 const look = script((_, key) => ref<Cart>("carts", key).list());
-const lookByName = script((_, name) => peer<typeof carts>("carts")[name]!.list());
+const lookByName = script((_, name) => (peer("carts") as any)[name].list());
 
 test("other nodes send to keys, exactly once over crashes of both", () => {
   const { world, node, keys } = start();
@@ -234,7 +234,7 @@ test("a guard that returns a truthy value, as it may in JavaScript, releases the
 
 const mixed = (version: number, name = "all", removed: string[] = []) =>
   app({ version, removed })
-    .keyed((key) => new Cart(key))
+    .keyed("carts/:key", Cart, { wasUnnamed: true })
     .service(name as "all", () => new Cart("named"));
 
 test("named services beside keyed ones have their hooks and aspects once, and cannot end", () => {
@@ -276,8 +276,8 @@ test("an upgrade adds `keyed` to named services, and stored keys are never dropp
   assert.throws(() => node.restart({ app: named(3) }), { code: "MK_APP_INVALID", remedy: /Keep `keyed`/ });
 });
 
-test("an app has one `keyed`, and its data go on with the same kind of services", () => {
-  assert.throws(() => carts.keyed((key) => new Cart(key)), { code: "MK_SERVICE_INVALID" });
+test("an app has one kind with `wasUnnamed`, and its data go on with the same kind of services", () => {
+  assert.throws(() => carts.keyed("others/:key", Cart, { wasUnnamed: true }), { code: "MK_SERVICE_INVALID" });
   const { world, node } = start();
   const shop = world.node("shop", shops);
   world.pass(50);
@@ -285,19 +285,10 @@ test("an app has one `keyed`, and its data go on with the same kind of services"
   assert.throws(() => shop.restart({ app: carts }), { code: "MK_APP_INVALID", message: /names its services/ });
 });
 
-test("a factory that makes no service fails the message that needs one", () => {
-  const world = new TestWorld();
-  const node = world.node(
-    "carts",
-    app({ version: 1 }).keyed(() => ({}) as Cart),
-  );
-  assert.equal(codeOf(node.call("ann.list")), "MK_SERVICE_INVALID");
-});
-
 test("an upgrade reaches every service", () => {
   const { node } = start();
   for (const key of ["ann", "bob"]) node.call(`${key}.add`, ["apples"]);
-  node.restart({ app: app({ version: 2 }).keyed((key) => new Cart(key)) });
+  node.restart({ app: app({ version: 2 }).keyed("carts/:key", Cart, { wasUnnamed: true }) });
   for (const key of ["ann", "bob"]) assert.deepEqual(node.value(`${key}.list`), ["apples", "since 1"]);
 });
 

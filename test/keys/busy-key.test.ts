@@ -76,7 +76,7 @@ function watchDeletions(count: (table: Set<unknown>, key: unknown) => void, run:
 }
 
 test("no large index deletes a busy key, its owner or its group again and again", () => {
-  const devices = app({ version: 1, fair: true }).keyed("orgs/:org", Org).keyed("orgs/:org/devices/:id", Device);
+  const devices = app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/devices/:id", Device);
   const node = new KernelOnFiles(devices, { audit: "off" });
   assert.equal(node.call("orgs.--a.beat", [200]), 200);
   const control = new Set(Array(200).keys());

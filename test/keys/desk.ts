@@ -2,7 +2,7 @@
 import {
   app,
   type Bounds,
-  type Deferred,
+  type DurableEvent,
   effect,
   type KindOptions,
   list,
@@ -111,7 +111,7 @@ export class Ticket extends Service<typeof effects> {
   title = "";
   rank = 0;
   tags: string[] = [];
-  answer: Deferred<string> | undefined;
+  answer: DurableEvent<string> | undefined;
 
   constructor(org: string, id: string) {
     super();
@@ -150,7 +150,7 @@ export class Ticket extends Service<typeof effects> {
     return await this.turn.event<string>();
   }
   later() {
-    this.answer = this.turn.deferReply<string>();
+    this.answer = this.turn.event<string>();
     return this.answer;
   }
   whenClosed() {}

@@ -52,13 +52,13 @@ test("each part passes calls and live queries to the part of the key's first par
   assert.match(documents[0]!, /"\/reports\/orgs".*"\/orgs\/\{org\}\/tickets\/\{id\}\/create"/);
 });
 
+class Plain extends Org {}
+
 test("while parts differ in their kinds, a name that is a key to one and a path to the other is not forwarded", async () => {
   const data = scratchDirectory("parts");
-  const before = app({ version: 1 })
-    .keyed((key) => new Org(key))
-    .outside(effects);
+  const before = app({ version: 1 }).keyed("plain/:key", Plain, { wasUnnamed: true }).outside(effects);
   const after = app({ version: 2 })
-    .keyed((key) => new Org(key))
+    .keyed("plain/:key", Plain, { wasUnnamed: true })
     .keyed("orgs/:org", Org)
     .outside(effects);
   const options = { name: "desk", data, onNote() {} };
@@ -71,9 +71,14 @@ test("while parts differ in their kinds, a name that is a key to one and a path 
       .find((org) => partOf(org, 2) === index && partOf(`orgs.--${org}`, 2) === index)!;
   const refusal = { code: "MK_HELD_BACK", message: /being upgraded/ };
   await newer.client("orgs")(orgIn(1)).signUp();
-  await assert.rejects(older.client(`orgs.--${orgIn(1)}`).leave(), refusal);
+  await assert.rejects(
+    older
+      .client("orgs")(`orgs.--${orgIn(1)}`)
+      .leave(),
+    refusal,
+  );
   await assert.rejects(newer.client("orgs")(orgIn(0)).signUp(), refusal);
-  await older.client(orgIn(1)).signUp();
+  await older.client("orgs")(orgIn(1)).signUp();
 });
 
 const shelves = `import { app, list, Service, type Messages } from "maceken";

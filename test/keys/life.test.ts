@@ -1,7 +1,7 @@
 /** Goal: the birth of a key is all or nothing, its work knows it, and `end()` leaves only calls that still run. Method: simulated nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, type Deferred, effect, type Messages, ref, Service, watch } from "#maceken/index.js";
+import { app, type DurableEvent, effect, type Messages, ref, Service, watch } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { outcomeOf } from "./desk.ts";
 
@@ -41,7 +41,7 @@ class Cart extends Service<typeof effects> {
   readonly items: string[] = [];
   readonly byHour = new Uint32Array(24);
   readonly deadline = new Deadline();
-  answer: Deferred<string> | undefined;
+  answer: DurableEvent<string> | undefined;
 
   born() {
     if (this.turn.self.key!.startsWith("greeted")) void this.greet();
@@ -112,7 +112,7 @@ class Cart extends Service<typeof effects> {
     this.answer!.resolve("approved");
   }
   later() {
-    this.answer = this.turn.deferReply<string>();
+    this.answer = this.turn.event<string>();
     return this.answer;
   }
   watchDeadline() {
@@ -128,13 +128,13 @@ class Cart extends Service<typeof effects> {
 
 const shop = (version = 1) =>
   app({ version })
-    .keyed(() => new Cart())
+    .keyed("carts/:key", Cart as new (key: string) => Cart, { wasUnnamed: true })
     .outside(effects);
 
 async function startShop() {
   const mails: string[] = [];
   const system = await startSystem({ shop: shop() }, { effects: { shop: { mail: (text) => `${mails.push(text)}` } } });
-  const cart = (key: string) => system.client(`shop/${key}`);
+  const cart = (key: string) => system.client("shop/carts")(key);
   return { system, mails, cart, [Symbol.asyncDispose]: () => system.stop() };
 }
 
@@ -173,7 +173,7 @@ test("a watch fires for a call that nobody awaits in an inner object, also one t
   await shop.system.upgrade(
     "shop",
     app({ version: 2 })
-      .keyed(() => new Cart())
+      .keyed("carts/:key", Cart as new (key: string) => Cart, { wasUnnamed: true })
       .outside(effects),
   );
   shop.system.crash("shop", { downMs: 0 });

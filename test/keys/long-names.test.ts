@@ -45,7 +45,7 @@ class Reader extends Service {
 }
 
 const apps = {
-  wiki: app({ version: 1 }).keyed(() => new Page()),
+  wiki: app({ version: 1 }).keyed("pages/:key", Page as new (key: string) => Page, { wasUnnamed: true }),
   home: app({ version: 1 }).service("reader", () => new Reader()),
 };
 

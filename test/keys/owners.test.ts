@@ -270,8 +270,6 @@ test("the option is refused where there is no owner, and unless it is true or fa
   for (const [declare, message] of [
     [() => empty.keyed("clubs/:club", Club, { needsOwner: true }), /has `needsOwner`, but no owner/],
     // @ts-expect-error the types refuse it too
-    [() => empty.keyed((name) => new Club(name), { needsOwner: true }), /its keys have no owner/],
-    // @ts-expect-error the types refuse it too
     [() => clubs({ needsOwner: "yes" }), /neither true nor false/],
   ] as const)
     assert.throws(declare, { code: "MK_SERVICE_INVALID", message });

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { app, type Deferred, effect, list, type Messages, ref, Service } from "#maceken/index.js";
+import { app, type DurableEvent, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { TurnExecutor } from "#maceken/executor/executor.js";
@@ -68,7 +68,7 @@ class Job extends Service<typeof effects> {
   static readonly exclusive = ["locked"] as const;
   static readonly lists = { all: list((job: Job) => Array.from({ length: job.rows }, () => ({ row: 0 }))) };
   rows = 0;
-  event: Deferred<void> | undefined;
+  event: DurableEvent<void> | undefined;
 
   constructor(_team: string, _id: string) {
     super();
@@ -98,7 +98,7 @@ class Job extends Service<typeof effects> {
       this.event = turn.event();
       return this.event;
     } else {
-      const reply = turn.deferReply<void>();
+      const reply = turn.event<void>();
       if (sort === "replyThenSleep") return this.answerLater(reply, delayMs);
       if (sort === "replyInTimer") turn.schedule(this.answer, delayMs, reply);
       else void this.answerLater(reply, delayMs);
@@ -129,12 +129,12 @@ class Job extends Service<typeof effects> {
       this.ran();
     }
   }
-  private async answerLater(reply: Deferred<void>, delayMs: number) {
+  private async answerLater(reply: DurableEvent<void>, delayMs: number) {
     await this.await(this.turn.sleep(delayMs));
     reply.resolve();
     return reply;
   }
-  private answer(reply: Deferred<void>) {
+  private answer(reply: DurableEvent<void>) {
     reply.resolve();
   }
   private ran() {

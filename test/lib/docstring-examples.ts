@@ -123,7 +123,7 @@ function inHandler(body: string): string {
   return `class Example extends Service<{ sendMail([to, text]: [string, string]): Promise<void>; bookOrder([item, count]: [string, number]): number }> {
   static readonly messages: Messages<Example> = { handler: true, finish: true };
   readonly bank = ref<Bank>("bank/bank");
-  readonly waiting = new Map<string, Deferred<string>>();
+  readonly waiting = new Map<string, DurableEvent<string>>();
   private onBalance(outcome: Outcome<number>, name: string) { says([outcome, name], [{ ok: true, value: 3 }, "ann"]); }
   private remind(name: string) { says(typeof name, "string"); }
   private async deliver(order: string) { await this.turn.sleep("1 h"); return order; }
@@ -132,7 +132,7 @@ function inHandler(body: string): string {
 ${body}
   }
 }
-export const example = app({ version: 1 }).keyed(() => new Example());
+export const example = app({ version: 1 }).keyed("examples/:key", Example, { wasUnnamed: true });
 export const passes = "1 d";`;
 }
 

@@ -107,7 +107,7 @@ export class Mailer extends Service<typeof mails> {
 export const mailer = app({ version: 1 })
   .service("mailer", () => new Mailer())
   .outside(mails);
-export const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
+export const carts = app({ version: 1 }).keyed("carts/:customer", Cart, { wasUnnamed: true });
 export const bank = app({ version: 1 }).service("bank", () => new Bank());
 /** Runs while examples of clients do. */
 export const server = app({ version: 1 })

@@ -46,7 +46,7 @@ export class Notes extends Service {
     return this.add(document, answerLength);
   }
 }
-export default app({ version: ${version}, defaults: "${defaults}" }).keyed(() => new Notes());
+export default app({ version: ${version}, defaults: "${defaults}" }).keyed("notes/:key", Notes, { wasUnnamed: true }).http({ exactPaths: false });
 `;
 
 export function writeSite({ directory }: Installation, version: number, defaults: string): void {

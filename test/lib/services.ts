@@ -10,7 +10,7 @@ import {
   ref,
   Service,
   type App,
-  type Deferred,
+  type DurableEvent,
   type Duration,
   type Exclusive,
   type Messages,
@@ -70,7 +70,7 @@ export class FaultyCounter extends Counter {
     die: true,
     dieLater: true,
   };
-  readonly unanswered: Deferred<never>[] = [];
+  readonly unanswered: DurableEvent<never>[] = [];
 
   /** Throws, so that the turn is undone. */
   fail(): never {
@@ -78,9 +78,9 @@ export class FaultyCounter extends Counter {
     throw new Error("broken");
   }
   /** Never answers. */
-  hang(): Deferred<never> {
+  hang(): DurableEvent<never> {
     this.count++;
-    const answer = this.turn.deferReply<never>();
+    const answer = this.turn.event<never>();
     this.unanswered.push(answer);
     return answer;
   }

@@ -114,5 +114,6 @@ class Filler extends Service<typeof effects> {
 
 export default app({ version: 1 })
   .service("filler", () => new Filler())
-  .keyed(() => new Item(), { sleep: false }) // keys that sleep would not fill the heap
+  .keyed("items/:key", Item as new (key: string) => Item, { wasUnnamed: true, sleep: false })
+  .http({ exactPaths: false }) // keys that sleep would not fill the heap
   .outside(effects);

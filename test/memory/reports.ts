@@ -46,4 +46,5 @@ class Reports extends Service {
 
 export default app({ version: 1 })
   .service("reports", () => new Reports())
-  .keyed(() => new Reports());
+  .keyed("writers/:key", Reports as new (key: string) => Reports, { wasUnnamed: true })
+  .http({ exactPaths: false });

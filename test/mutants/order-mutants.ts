@@ -27,14 +27,6 @@ export const ofOwners: readonly Mutant[] = [
     why: "one owner's timers overtake each other",
   },
   {
-    name: "timers-take-turns-unasked",
-    file: "kernel/waiting/timer-lane.js",
-    invariant: "K9",
-    find: "this.#soleOwner = ports.isFair ?",
-    replace: "this.#soleOwner = true ?",
-    why: "the timers of an app without `fair` lose their one order",
-  },
-  {
     name: "held-timers-forgotten",
     file: "kernel/waiting/turn-queue.js",
     invariant: "K9",

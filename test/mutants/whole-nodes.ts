@@ -46,14 +46,13 @@ export const simulateParts: Search = async (first, goOn, counts) => {
   return "";
 };
 
-/** Each seed runs with and without `fair`. Every second one has a tiny budget for waiting work. */
+/** Every second seed has a tiny budget for waiting work. */
 export const simulateOwners: Search = async (first, goOn) => {
-  for (let seed = first; goOn(); seed++)
-    for (const fair of [true, false]) {
-      const limits = seed % 2 === 0 ? { backlogBytes: 2_000 } : {};
-      const options: InternalOptions = { seed, seeds: 1, limits, faultyMs: 300, settleMs: 60_000, shrink: false };
-      const { violation } = await simulate(busyTeams(fair), options);
-      if (violation !== undefined) return `seed ${seed}: ${violation.property}: ${violation.what}`;
-    }
+  for (let seed = first; goOn(); seed++) {
+    const limits = seed % 2 === 0 ? { backlogBytes: 2_000 } : {};
+    const options: InternalOptions = { seed, seeds: 1, limits, faultyMs: 300, settleMs: 60_000, shrink: false };
+    const { violation } = await simulate(busyTeams(), options);
+    if (violation !== undefined) return `seed ${seed}: ${violation.property}: ${violation.what}`;
+  }
   return "";
 };

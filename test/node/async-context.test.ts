@@ -213,7 +213,7 @@ class Shop extends Service<typeof effects> {
     await Promise.allSettled([this.turn.outside("slow", whose)]);
   }
   continues(whose: string): Reply<unknown> {
-    const answer = this.turn.deferReply<string>();
+    const answer = this.turn.event<string>();
     this.turn.when(this.stock.take(whose), this.onTaken, whose, answer);
     return answer as never;
   }

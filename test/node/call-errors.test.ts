@@ -123,14 +123,14 @@ test("a mistake in the server's own call has no status, and shows nothing", asyn
 
 test("what a route passes on from its caller is the caller's mistake: a login, or a key", async () => {
   const carts = app({ version: 1 })
-    .keyed(() => new Orders())
+    .keyed("orders/:key", Orders as new (key: string) => Orders, { wasUnnamed: true })
     .http({ authenticate: () => undefined });
   const { node: keyed } = await started(carts, { name: "carts", http: anyPort });
   const url = `http://127.0.0.1:${keyed.address.http!.port}/ann`;
   const headers = { authorization: "Bearer expired" };
   assert.equal((await route(() => client<Orders>(url, { headers }).closed())).status, 401);
   await assertHidden(() => client<Orders>(url).closed(), "MK_UNAUTHENTICATED");
-  assert.equal((await route(() => keyed.client("a".repeat(1000)).closed())).status, 400);
+  assert.equal((await route(() => keyed.client("orders")("a".repeat(1000)).closed())).status, 400);
 });
 
 test("a client of a system under test has the app's status too", async () => {

@@ -94,11 +94,11 @@ for (const [name, more] of [
   ["with an archive", { archive: join(folder, "archive") }],
 ] as const)
   test(`the backup of a node ${name} says whether there is a history`, async () => {
-    const stores = app({ version: 1 }).keyed(() => new Store());
+    const stores = app({ version: 1 }).keyed("stores/:key", Store as new (key: string) => Store, { wasUnnamed: true });
     for (const historyQuotaBytes of [undefined, 0]) {
       await using run = await started(stores, { ...more, name: "shop", data: join(folder, name), historyQuotaBytes });
       const { node } = run;
-      await node.client("customers").put("1", "Zebediah");
+      await node.client("stores")("customers").put("1", "Zebediah");
       const { stdout } = await backup(name, `${name} ${historyQuotaBytes}`, "--json");
       assert.equal(JSON.parse(stdout).history, historyQuotaBytes !== 0);
     }

@@ -268,9 +268,10 @@ for (const release of releases().filter(({ hasParts }) => hasParts))
     const { node: third } = await started(partsApp, { name: "third", listen: anyPort, accept: "any" });
     const peers = { third: `127.0.0.1:${third.address.listen!.port}` };
     const { node } = await started(partsApp, { name: "boxes", parts: 2, data, peers, keepAnswers });
-    assert.equal(await node.client("eve", { idempotencyKey: "first" }).put("apples"), 1);
-    assert.equal(await node.client("eve", { idempotencyKey: "waits" }).ask("boxes/all", "kiwis"), "kiwis: 3");
-    const lists = () => Promise.all([node.client("eve").list(), node.client("all").list(), third.client("all").list()]);
+    assert.equal(await node.client("boxes", { idempotencyKey: "first" })("eve").put("apples"), 1);
+    assert.equal(await node.client("boxes", { idempotencyKey: "waits" })("eve").ask("boxes/all", "kiwis"), "kiwis: 3");
+    const lists = () =>
+      Promise.all([node.client("boxes")("eve").list(), node.client("all").list(), third.client("all").list()]);
     await until("all have arrived", async () => (await lists()).flat().length === 7);
     assert.deepEqual(
       (await lists()).map((list) => list.sort()),

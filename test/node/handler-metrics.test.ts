@@ -46,7 +46,9 @@ test("of hundreds of handlers, each has its own", async () => {
 });
 
 test("services for any number of keys are counted together", async () => {
-  const shop = app({ version: 1 }).keyed(() => new FaultyCounter());
+  const shop = app({ version: 1 })
+    .keyed("faultyCounters/:key", FaultyCounter as new (key: string) => FaultyCounter, { wasUnnamed: true })
+    .http({ exactPaths: false });
   const found = await handlersAfter("keyed", shop, [...numbers.map((n) => `${n}/add`), "ann/fail", "bob/none"]);
   assert.deepEqual(found, { "*.add": many, "*.fail": 1, others: 1 });
 });

@@ -34,7 +34,7 @@ const scripts = {
   "an effect that pauses between its tries": 'return sharedNode(options).client("job").retry();',
   "a call behind a guard":
     'const job = (await startNode(options)).client("job"); await job.later(); return job.enter();',
-  "a key in another part": `const node = await startNode({ ...options, app: app({ version: 1 }).keyed(() => new Job()), parts: 2 });
+  "a key in another part": `const node = await startNode({ ...options, app: app({ version: 1 }).keyed("jobs/:key", Job, { wasUnnamed: true }).http({ exactPaths: false }), parts: 2 });
     for (const key of ["a", "b", "c"]) await node.client(key).sleep();
     await node.stop(); // Parts listen for each other.
     return "done";`,

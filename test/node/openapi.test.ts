@@ -220,29 +220,6 @@ test("a mounted document says where it is mounted, and leaves the framework its 
   assert.deepEqual(await cut.json(), { ...document, servers: [{ url: "." }] });
 });
 
-test("keyed services are described before there is one, which leaves no trace in the node", async (t) => {
-  const keyed = app({ version: 1 }).keyed((key) => {
-    if (!key.startsWith("c")) throw new Error("not a customer");
-    return new Counter();
-  });
-  const refusing = await started(t, keyed.http({ openapi: true }));
-  const { message, remedy } = (await (await get(refusing, "/openapi.json")).json()) as any;
-  assert.match(`${message} ${remedy}`, /for the key "1".*not a customer.*exampleKey/);
-  await refusing.client("c1").add!(1);
-  assert.equal((await get(refusing, "/openapi.json")).status, 200);
-
-  const served = keyed.http({ openapi: { exampleKey: "c7" } });
-  const node = await started(t, served, [], "keyed");
-  const { paths } = (await (await get(node, "/openapi.json")).json()) as any;
-  assert.deepEqual(
-    [Object.keys(paths), paths["/{key}/add"].parameters[0].example],
-    [["/{key}/add", "/{key}/addLater"], "c7"],
-  );
-  for (const total of [2, 4]) assert.equal(await node.client("c7").add!(2), total);
-  await node.stop();
-  assert.equal(await (await started(t, served, [], "keyed")).client("c7").add!(2), 6);
-});
-
 test("what a schema of any library refuses is 400, with the place of the mistake", async (t) => {
   const orders = (await started(t, shop)).client("orders");
   await assert.rejects(orders.replace!([], { weight: 1 }, { below: [] }, { weight: "1" }), (error: any) => {

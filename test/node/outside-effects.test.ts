@@ -57,7 +57,7 @@ test("the tries of an effect with a spacing start one after the other, those tha
       if (started.length === 2) throw new Error("busy");
       return what;
     },
-    { spacingMs: 20, retryDelayMs: 1 },
+    { rate: { count: 1, per: 20 }, retryDelayMs: 1 },
   );
   const { runner: outside, outcomes, advance, now } = runnerOf({ spaced });
   for (let i = 0; i < 5; i++) outside.run({ key: `${i}`, name: "spaced", args: [`${i}`] });
@@ -83,7 +83,7 @@ test("options that make no sense are refused where the effect is made", () => {
     { concurrency: 1.5 },
     { timeoutMs: "soon" },
     { retryDelayMs: -1 },
-    { spacingMs: "often" },
+    { rate: { count: 1, per: "often" } },
     { rate: { count: 5 } },
     { rate: { count: 0, per: 5 } },
     { rate: { count: 5, per: 0 } },

@@ -22,7 +22,7 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import {
   app,
-  type Deferred,
+  type DurableEvent,
   type MaceNode,
   type Messages,
   type NodeOptions,
@@ -56,10 +56,10 @@ class ReadCounter extends Counter {
 
 class GatedCounter extends Counter {
   static override readonly messages: Messages<GatedCounter> = { ...Counter.messages, addAtGate: true, openGate: true };
-  gate: Deferred<number> | undefined;
-  addAtGate(): Deferred<number> {
+  gate: DurableEvent<number> | undefined;
+  addAtGate(): DurableEvent<number> {
     this.add();
-    this.gate = this.turn.deferReply();
+    this.gate = this.turn.event();
     return this.gate;
   }
   openGate(): void {
@@ -404,7 +404,10 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("fails no request to a key of another part, while each part is taken over", async (t) => {
     const start = programs(t);
     const startPart = (index: number): Promise<Program> =>
-      start(1, { app: app({ version: 1 }).keyed(() => new Counter()), part: `${index}/2` });
+      start(1, {
+        app: app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true }),
+        part: `${index}/2`,
+      });
     const old = [await startPart(0), await startPart(1)];
     const { port } = old[1 - partOf("counter", 2)]!;
     const finish = load(t, port);
@@ -508,7 +511,11 @@ describe("The option `server`", () => {
       server,
       followEdits: true,
     };
-    const edit = () => sharedNode({ ...usual, app: app({ version: 1 }).keyed(() => new Counter()) });
+    const edit = () =>
+      sharedNode({
+        ...usual,
+        app: app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true }),
+      });
     const node = edit();
     t.after(node.stop);
     server.on("request", node.middleware);

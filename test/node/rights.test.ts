@@ -48,9 +48,7 @@ const authenticate = ({ url }: { url: string }, asked: AskedMessage): Seen => ({
 const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({ authenticate, basePath: "/api", exactPaths: false });
-const carts = app({ version: 1 })
-  .keyed((customer) => new Cart(customer))
-  .http({ authenticate });
+const carts = app({ version: 1 }).keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ authenticate });
 
 const { node } = await started(shop, { name: "shop", http: anyPort });
 const { node: cartNode } = await started(carts, { name: "carts", http: anyPort });

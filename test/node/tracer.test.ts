@@ -222,9 +222,11 @@ test("a request is named by its route, and a caller cannot invent routes", async
 });
 
 test("a key is an attribute, and no part of a route or of the name of a span", async () => {
-  const keyed = app({ version: 1 }).keyed(() => new Counter());
+  const keyed = app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, {
+    wasUnnamed: true,
+  });
   const { node } = await started(keyed, { name: "by-key" });
-  await node.client("ann@example.org").addLater(1);
+  await node.client("counters")("ann@example.org").addLater(1);
   assert.equal(await routeOf(() => node.fetch(posted("/bob/add"))), "/{key}/add");
   assert.equal(await routeOf(() => node.fetch(posted("/bob/fly"))), "/{key}/{message}");
   await node.stop();

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
-import { app, type Deferred, list, type Messages, type MetricCounts, Service, watch } from "#maceken/index.js";
+import { app, type DurableEvent, list, type Messages, type MetricCounts, Service, watch } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { remainingJobsNote } from "#maceken/observe/state/remaining-jobs.js";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -32,7 +32,7 @@ class Ticket extends Service {
     ),
   ];
   readonly tags: string[] = [];
-  approval: Deferred<void> | undefined;
+  approval: DurableEvent<void> | undefined;
   state = "new";
 
   constructor(_org: string, _id: string) {

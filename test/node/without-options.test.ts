@@ -35,15 +35,15 @@ test("paths are exact, an unfit answer is undone, and a plain effect is cancelle
   assert.ok(signals.every(({ aborted }) => aborted));
 });
 
-test("owners take turns, keys sleep and memory has a budget, unless options say otherwise", async () => {
+test("keys sleep and memory has a budget, unless options say otherwise", async () => {
   const settingsOf = async (...given: Parameters<typeof start>) => {
     await using node = await start(...given);
     const { app, limits } = node.view.options;
-    return [app.fair, app.maySleep("ann"), limits?.pinnedBytes, await node.post("t%69ll/quote")];
+    return [app.maySleep("ann"), limits?.pinnedBytes, await node.post("t%69ll/quote")];
   };
-  assert.deepEqual(await settingsOf(shop, { parts: 2 }), [true, true, 2 ** 26, 404]);
+  assert.deepEqual(await settingsOf(shop, { parts: 2 }), [true, 2 ** 26, 404]);
   const explicit = shopWith(false).http({ exactPaths: false });
-  assert.deepEqual(await settingsOf(explicit, { awakeMemoryBytes: 2 ** 22 }), [false, false, 2 ** 21, "1 tea"]);
+  assert.deepEqual(await settingsOf(explicit, { awakeMemoryBytes: 2 ** 22 }), [false, 2 ** 21, "1 tea"]);
 });
 
 test("authenticate and metrics get a second argument that has a default", async () => {
@@ -79,7 +79,7 @@ test("the answers of reads are in no file, and a repetition reads again", async 
 test("an argument that a page skips gets its default, in calls and live queries and in each part", async () => {
   await using node = await start(shop, { parts: 2 });
   for (const name of ["till", "ann", "bob", "cy", "di"]) {
-    const till = node.page[name]!;
+    const till = (node.page as any)[name];
     assert.deepEqual([await till.place(undefined, "tea"), await till.place(null, "tea")], ["1 tea", "null tea"]);
     const queries = [till.quote.live(undefined, "tea"), till.quote.live(null, "tea")];
     const answers: unknown[] = [];

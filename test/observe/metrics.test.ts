@@ -111,11 +111,11 @@ test("the program's own metrics are read from the state; one that throws is left
 
 test("metrics of keyed services find a service by its key, and list keys", () => {
   const definition = app({ version: 1 })
-    .keyed(() => new Counter())
+    .keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true })
     .metrics({
-      ann: (carts) => carts["ann@example.org"]!.count,
+      ann: (carts: any) => carts["ann@example.org"]!.count,
       carts: (carts) => Object.keys(carts).length,
-      items: (carts) => Object.values(carts).reduce((sum, { count }) => sum + count, 0),
+      items: (carts) => Object.values<Counter>(carts as never).reduce((sum, { count }) => sum + count, 0),
     }) as unknown as AppDefinition;
   const keyed = new Map(
     ["ann@example.org", "bob"].map((key) => [nameOfKey(key)!, Object.assign(new Counter(), { count: 2 })]),

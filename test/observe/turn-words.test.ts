@@ -293,7 +293,7 @@ test("the turn that creates a key shows the values of its fields", () => {
       title = ""; #tags = ["new"];
       create(title) { this.title = title; }
     }
-    exports.default = app({ version: 1 }).keyed(() => new Ticket());`;
+    exports.default = app({ version: 1 }).keyed("tickets/:key", Ticket, { wasUnnamed: true });`;
   const a = new TestWorld().node("a", programVersion(program));
   const from = a.kernel.executed + 1;
   a.value("t1.create", "No sound");
@@ -313,7 +313,7 @@ test("a request that erases a key is the input of its turn, although the turn en
       leave() { this.turn.erase(); }
       leaveLater() { this.turn.send(this.leave); }
     }
-    exports.default = app({ version: 1 }).keyed(() => new Job());`;
+    exports.default = app({ version: 1 }).keyed("jobs/:key", Job, { wasUnnamed: true });`;
   const test = new TestWorld();
   const a = test.node("a", programVersion(program), ["b"]);
   for (const [method, options, input] of [

@@ -29,7 +29,7 @@ function nodeWith(members: string): TestNode {
       ${members}
     }
     class Named extends Job {}
-    exports.default = app({ version: 1, failure: "hold" }).service("job", () => new Named()).keyed(() => new Job());`;
+    exports.default = app({ version: 1, failure: "hold" }).service("job", () => new Named()).keyed("jobs/:key", Job, { wasUnnamed: true });`;
   return new TestWorld().node("a", programVersion(program));
 }
 

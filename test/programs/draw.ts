@@ -117,10 +117,9 @@ export function drawProgram(seed: number): Program {
   return { ...program, history: program.history.toSpliced(at, 0, ...readsDuringRebuild(random)) };
 }
 
-/** Draws `fair`, a tiny budget for waiting work, pauses and backlogs. */
+/** Draws a tiny budget for waiting work, pauses and backlogs. */
 function withOverload(program: Program, random: Random): Program {
-  const fair = random.chance(50);
-  if (random.chance(50)) return { ...program, fair };
+  if (random.chance(50)) return program;
   const hasBacklog = random.chance(50);
   const budget = hasBacklog
     ? { [random.from(["backlogBytes", "pinnedBytes"])]: 8_000 }
@@ -130,7 +129,7 @@ function withOverload(program: Program, random: Random): Program {
   if (hasBacklog) insert({ op: "backlog", of: random.from(["timers", "messages"]), isShort: random.chance(50) });
   for (let pauses = random.below(3); pauses > 0; pauses--)
     insert({ op: "pause", mayFinish: random.chance(75), gap: random.below(12) });
-  return { ...program, fair, limits: { ...program.limits, ...budget }, history };
+  return { ...program, limits: { ...program.limits, ...budget }, history };
 }
 
 /** Draws clients that give up. */

@@ -153,7 +153,6 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "outage" },
     ],
     effects: { throttles: "effect" },
-    fair: false,
   },
   "a sleeper that refuses a direct call and is then read keeps one copy of its rows": {
     ...plain,
@@ -198,7 +197,6 @@ export const found: Readonly<Record<string, Program>> = {
       { ...request("orgs/a/items/2", "waiting", { op: "all", ...message("orgs/a", "alone") }), client: "once" },
       { ...request("orgs/a/tasks/1", "waiting", "awaitEffect", "erase"), client: "http" },
     ],
-    fair: false,
   },
   "a lane that a shortage of memory holds back does not keep the node busy": {
     ...plain,
@@ -215,7 +213,6 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "pause", mayFinish: true },
     ],
     effects: { rate: { count: 2, per: 300 } },
-    fair: false,
   },
   "a held request that an operator has retried does not outlive the erasure of its key": {
     ...plain,
@@ -230,7 +227,6 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "upgrade", isClean: false },
       { ...request("orgs/b", "plain", "erase"), client: "session" },
     ],
-    fair: false,
   },
   "a function that has exceeded its time limit may fail at the end of a turn": {
     ...plain,
@@ -266,7 +262,6 @@ export const found: Readonly<Record<string, Program>> = {
   "a call runs although its acknowledgement has overtaken it in the round robin": {
     ...plain,
     seed: 3,
-    fair: true,
     history: [
       { op: "giveUp", calls: ["orgs/a", "orgs/a", "orgs/b"].map((to) => ({ ...message(to, "plain"), parts: [0] })) },
     ],

@@ -18,7 +18,7 @@ const write = { op: "write" } as const;
 const transaction = ["/items/1", "/items/2"].map((callee) => ({ op: "direct", callee, body: [write] }) as const);
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
-  ...{ fair: true, recordsKeys: true, limits: { backlogBytes: 8_000 } },
+  ...{ recordsKeys: true, limits: { backlogBytes: 8_000 } },
   effects: { rate: { count: 2, per: 10 } },
   history: [
     { op: "request", client: "key", to: "orgs/a", via: "plain", body: [tell, tell, { op: "effect" }] },
@@ -145,10 +145,9 @@ for (const [rule, plant] of Object.entries(plants))
     assert.ok(rulesAfter(plant).includes(rule), rulesAfter(plant).join("\n"));
   });
 
-test("only with `fair` may a timer pass an earlier one of another owner", () => {
+test("a timer may pass an earlier one of another owner", () => {
   const plant: Plant = (entry) => set(entry("timer", "r5.2"), { dueAt: 0 });
-  const rule = "5: a timer has fired before an earlier one of its owner";
-  assert.deepEqual([rulesAfter(plant), rulesAfter(plant, { fair: false })], [[], [rule]]);
+  assert.deepEqual(rulesAfter(plant), []);
 });
 
 test("a named timer must continue the one that it replaces", () => {

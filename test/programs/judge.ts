@@ -345,11 +345,6 @@ class Judge {
     }
   }
 
-  /** Those whose messages and timers have one order. Without `fair`, that is the whole node. */
-  #ordererOf(key: string): string {
-    return key !== "peer" && this.#settings.fair !== true ? "shop" : ownerOf(key);
-  }
-
   /**
    * Whether an input of the service may have failed or had to wait before this entry, so that others could pass it. An outcome can fail
    * without an entry, and an input waits for a large erasure without one.
@@ -376,8 +371,7 @@ class Judge {
     for (const [index, earlier] of sends.entries()) {
       if (earlier.via === "guarded" || earlier.via === "alone" || this.#ledger.parked.has(earlier.id)) continue;
       const begin = this.#commit("begin", earlier.id)!;
-      const isBound = ({ key, to }: Entry) =>
-        to === earlier.to || this.#ordererOf(key) === this.#ordererOf(earlier.key);
+      const isBound = ({ key, to }: Entry) => to === earlier.to || ownerOf(key) === ownerOf(earlier.key);
       const passing = sends
         .slice(index + 1)
         .find((later) => isBound(later) && this.#commit("begin", later.id)!.at < begin.at);
@@ -393,9 +387,7 @@ class Judge {
       const fired = this.#commit("fire", earlier.id)!;
       const passing = timers.find(
         ({ id, key, dueAt }) =>
-          dueAt! > earlier.dueAt! &&
-          this.#ordererOf(key) === this.#ordererOf(earlier.key) &&
-          this.#commit("fire", id)!.at < fired.at,
+          dueAt! > earlier.dueAt! && ownerOf(key) === ownerOf(earlier.key) && this.#commit("fire", id)!.at < fired.at,
       );
       const isKept = passing === undefined || this.#mayHaveSteppedAside(earlier.key, fired);
       this.#expect(isKept, "5: a timer has fired before an earlier one of its owner", passing ?? "");
@@ -403,7 +395,7 @@ class Judge {
   }
 
   #checkBacklogs(): void {
-    const { limits, fair, sleep } = this.#settings;
+    const { limits, sleep } = this.#settings;
     const { backlogs, effectsDone, dropped } = this.#ledger;
     for (const { id, isAccepted, wasInterrupted, addedEffects, refusal, isServed, endedAt } of backlogs) {
       const charges = Array.from({ length: isAccepted ? burstLength : 0 }, (_, index) => `${id}.${index}`);
@@ -420,7 +412,7 @@ class Judge {
       this.#expect(isBounded, "14: a heavy owner's waiting work has grown without bound", `${id}: ${addedEffects}`);
       if ("maxWaitingRequests" in limits) continue;
       this.#expect(refusal === undefined, "14: a small owner was refused because of a heavy one", `${id}: ${refusal}`);
-      this.#expect(isServed || fair !== true, "14: a small owner has waited for a heavy one", id);
+      this.#expect(isServed, "14: a small owner has waited for a heavy one", id);
     }
   }
 

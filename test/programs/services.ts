@@ -333,12 +333,12 @@ class Actor extends Service<typeof effects> {
         this.trace("fault", id);
         return { id, send() {} };
       case "defer": {
-        const reply = this.turn.deferReply();
+        const reply = this.turn.event();
         this.turn.when(this.message(id, step), this.passOn, id, reply);
         return reply;
       }
       case "deferLater": {
-        const reply = this.turn.deferReply<string>();
+        const reply = this.turn.event<string>();
         this.open.push({ id, answer: reply });
         return reply;
       }
@@ -740,7 +740,7 @@ const lists = editions.map(({ own, all }) => ({
 const listsOf = (version: number) => lists[version % lists.length]!;
 
 export function shopOf(version: number, program: Program) {
-  const { sleep: when, holds, fair = false, recordsKeys, effects: setup = {} } = program;
+  const { sleep: when, holds, recordsKeys, effects: setup = {} } = program;
   const { concurrency, rate, markStarts, lanes } = setup;
   const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
   const work = effect(async (_, _id: string) => {}, { tries: 3, concurrency, rate, markStarts, perKey });
@@ -751,7 +751,7 @@ export function shopOf(version: number, program: Program) {
   Task.lists = listsOf(version).tasks;
   /** Leaves an option that is true to its default. */
   const option = (value: boolean): false | undefined => (value ? undefined : false);
-  return app({ version, fair: option(fair), failure: holds ? "hold" : "answer" })
+  return app({ version, failure: holds ? "hold" : "answer" })
     .service("hub", () => new Hub("hub"))
     .keyed("orgs/:org", Org, { sleep, history })
     .keyed("orgs/:org/items/:id", Item, { sleep, history, needsOwner: false })
@@ -759,7 +759,7 @@ export function shopOf(version: number, program: Program) {
     .keyed("orgs/:org/fillers/:id", Filler, { sleep, history, needsOwner: false })
     .keyed("orgs/:org/cells/:id", Cell, { sleep, history, needsOwner: false })
     .keyed("meters/:id", Meter, { sleep })
-    .keyed((key) => new Hub(key), { sleep: option(sleep) })
+    .keyed("hubs/:key", Hub, { wasUnnamed: true, sleep: option(sleep) })
     .outside({ ...effects, work });
 }
 

@@ -21,7 +21,6 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const history of shorter(program.history)) yield { ...program, history };
   if (program.parts > 1) yield { ...program, parts: 1 };
   if (program.sleep !== "never") yield { ...program, sleep: "never" };
-  if (program.fair) yield { ...program, fair: false };
   if (program.recordsKeys) yield { ...program, recordsKeys: false };
   if (program.holds) yield { ...program, holds: false };
   for (const name of Object.keys(program.limits)) yield { ...program, limits: without(program.limits, name) };

@@ -12,8 +12,8 @@ const budgetBytes = 200_000;
 const shortage = { shortage: "memory is short", isPaused: false };
 
 /** The named service `desk` has about 460,000 bytes of mails under way. */
-function withBacklog(fair: boolean, limits: object): Tenants {
-  const node = new Tenants(fair, limits);
+function withBacklog(limits: object): Tenants {
+  const node = new Tenants(limits);
   node.call("desk.mailLater", [100]);
   node.call("desk.mail", [200]);
   node.pass(1);
@@ -21,7 +21,7 @@ function withBacklog(fair: boolean, limits: object): Tenants {
 }
 
 test("above the operator's budget, only the requests of the heavy owner are refused, and it may still read", () => {
-  const node = withBacklog(true, { pinnedBytes: budgetBytes });
+  const node = withBacklog({ pinnedBytes: budgetBytes });
   const refused = node.ask("desk.mail", [1]);
   node.settle();
   assert.match(refused()!.error!.message, /^desk has more than its share/);
@@ -31,7 +31,7 @@ test("above the operator's budget, only the requests of the heavy owner are refu
 });
 
 test("without a budget, requests are refused only in a shortage, and then only those of the heavy owner", () => {
-  const node = withBacklog(false, { backlogBytes: budgetBytes });
+  const node = withBacklog({ backlogBytes: budgetBytes });
   assert.equal(node.call("desk.mail", [1]), undefined);
   node.setMemory(shortage);
   assert.deepEqual([node.call("desk.mail", [1]), node.call(`${org("small")}.ping`)], ["MK_HELD_BACK", 1]);
@@ -40,49 +40,48 @@ test("without a budget, requests are refused only in a shortage, and then only t
 });
 
 test("a shortage that no backlog explains refuses everybody", () => {
-  const node = new Tenants(true, { backlogBytes: budgetBytes });
+  const node = new Tenants({ backlogBytes: budgetBytes });
   node.call("desk.mail", [1]);
   node.setMemory(shortage);
   assert.equal(node.call(`${org("small")}.ping`), "MK_HELD_BACK");
 });
 
-for (const fair of [true, false])
-  test(`the heavy owner's timers and messages wait ${fair ? "alone" : "with all later ones"}, and run when it has drained`, () => {
-    const node = withBacklog(fair, { backlogBytes: budgetBytes });
-    const due = node.now + 1_500;
-    node.call(`${seat("small", 1)}.ring`, [[due]]);
-    node.setMemory(shortage);
-    node.call(`${org("big")}.book`, [[7]]);
-    node.call(`${org("small")}.send`, [[["small", "1", "hello"]]]);
-    const { turns } = node.kernel.counters;
-    node.pass(1_000);
-    assert.equal(node.kernel.counters.turns - turns < 5, true);
-    node.pass(1_000);
-    assert.deepEqual(node.events, fair ? ["small/1 hello", `small/1 ${due}`] : []);
-    assert.deepEqual([node.call("desk.sent"), node.kernel.backlog.dueTimers.count], [200, fair ? 100 : 101]);
-    assert.ok(node.now - node.kernel.backlog.messages.oldestAt! >= 2_000);
-    node.setMemory({ shortage: undefined, isPaused: false });
-    node.finishEffects();
-    node.pass(10_000);
-    assert.deepEqual([node.call("desk.sent"), node.events.length], [300, 3]);
-  });
+test(`the heavy owner's timers and messages wait alone, and run when it has drained`, () => {
+  const node = withBacklog({ backlogBytes: budgetBytes });
+  const due = node.now + 1_500;
+  node.call(`${seat("small", 1)}.ring`, [[due]]);
+  node.setMemory(shortage);
+  node.call(`${org("big")}.book`, [[7]]);
+  node.call(`${org("small")}.send`, [[["small", "1", "hello"]]]);
+  const { turns } = node.kernel.counters;
+  node.pass(1_000);
+  assert.equal(node.kernel.counters.turns - turns < 5, true);
+  node.pass(1_000);
+  assert.deepEqual(node.events, ["small/1 hello", `small/1 ${due}`]);
+  assert.deepEqual([node.call("desk.sent"), node.kernel.backlog.dueTimers.count], [200, 100]);
+  assert.ok(node.now - node.kernel.backlog.messages.oldestAt! >= 2_000);
+  node.setMemory({ shortage: undefined, isPaused: false });
+  node.finishEffects();
+  node.pass(10_000);
+  assert.deepEqual([node.call("desk.sent"), node.events.length], [300, 3]);
+});
 
 test("until memory is short, a heavy owner begins a few inputs a second", () => {
-  const node = withBacklog(true, { backlogBytes: budgetBytes });
+  const node = withBacklog({ backlogBytes: budgetBytes });
   node.pass(2_000);
   const begun = (node.call("desk.sent") as number) - 200;
   assert.ok(begun >= 15 && begun <= 30, `${begun} timers have fired`);
 });
 
 test("a heavy owner gets no more inputs when its work is counted more often", () => {
-  const node = withBacklog(true, { backlogBytes: 8_000, turnsPerStep: 1 });
+  const node = withBacklog({ backlogBytes: 8_000, turnsPerStep: 1 });
   node.pass(2_000);
   const begun = (node.call("desk.sent") as number) - 200;
   assert.ok(begun <= 30, `${begun} timers have fired`);
 });
 
 test("each firing of a heavy owner's periodic timer has to be admitted", () => {
-  const node = new Tenants(true, { backlogBytes: budgetBytes });
+  const node = new Tenants({ backlogBytes: budgetBytes });
   node.call("desk.mail", [200]);
   node.call("desk.mailOften");
   node.pass(30);
@@ -93,7 +92,7 @@ test("each firing of a heavy owner's periodic timer has to be admitted", () => {
 });
 
 test("in a pause, no message overtakes a deferred one", () => {
-  const node = new Tenants(false, { backlogBytes: 8_000, turnsPerStep: 1 });
+  const node = new Tenants({ backlogBytes: 8_000, turnsPerStep: 1 });
   node.call("desk.queue", [["early"]]);
   node.call("desk.openAfterMail", [30]);
   node.setMemory({ ...shortage, isPaused: true, mayFinish: true });
@@ -103,7 +102,7 @@ test("in a pause, no message overtakes a deferred one", () => {
 });
 
 test("a paused node consumes outcomes only while the guard allows it, and begins nothing", () => {
-  const node = withBacklog(true, {});
+  const node = withBacklog({});
   node.setMemory({ ...shortage, isPaused: true });
   node.finishEffects();
   assert.equal(node.kernel.state.effects.size, 200);
@@ -134,17 +133,16 @@ describe("the allowance of a paused node", () => {
   });
 });
 
-for (const fair of [true, false])
-  test(`a key that wakes for its timer fires it although its effects make the owner heavy, ${fair ? "with" : "without"} \`fair\``, () => {
-    const node = new Tenants(fair, { backlogBytes: 8_000, turnsPerStep: 1 });
-    const due = node.now + 60_000;
-    node.operate({ kind: "pauseEffect", name: "mail" });
-    node.call(`${seat("big", 1)}.ring`, [[due]]);
-    node.call(`${seat("big", 1)}.mailAll`, [20]);
-    node.sweep();
-    assert.equal(node.kernel.state.keyed!.size, 0);
-    node.setMemory(shortage);
-    node.control.sleeps = () => true;
-    node.pass(61_000);
-    assert.deepEqual(node.events, [`big/1 ${due}`]);
-  });
+test(`a key that wakes for its timer fires it although its effects make the owner heavy`, () => {
+  const node = new Tenants({ backlogBytes: 8_000, turnsPerStep: 1 });
+  const due = node.now + 60_000;
+  node.operate({ kind: "pauseEffect", name: "mail" });
+  node.call(`${seat("big", 1)}.ring`, [[due]]);
+  node.call(`${seat("big", 1)}.mailAll`, [20]);
+  node.sweep();
+  assert.equal(node.kernel.state.keyed!.size, 0);
+  node.setMemory(shortage);
+  node.control.sleeps = () => true;
+  node.pass(61_000);
+  assert.deepEqual(node.events, [`big/1 ${due}`]);
+});

@@ -1,38 +1,35 @@
 /**
- * Goal: with `fair`, owners take turns with their messages and timers, and the promised orders hold; without it, there is one order.
+ * Goal: owners take turns with their messages and timers, and the promised orders hold.
  * Method: one kernel with real sorted files, and drawn floods whose order the test knows.
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import fc from "../lib/fast-check.ts";
-import { app } from "#maceken/index.js";
-import { org, range, seat, Tenants, tenants } from "./tenants.ts";
+import { forgetSenders, org, range, seat, Tenants } from "./tenants.ts";
 
 const flood = (of: string, count: number) => range(count).map((id) => [of, String(id), "flood"]);
 
 describe("messages", () => {
-  for (const [fair, place] of [
-    [true, 2],
-    [false, 500],
-  ] as const)
-    test(`a small tenant's message comes ${fair ? "at once" : "last without `fair`"}`, () => {
-      const node = new Tenants(fair, { turnsPerStep: 1 });
-      node.ask(`${org("big")}.send`, [flood("big", 500)]);
-      node.call(`${org("small")}.send`, [[["small", "1", "hello"]]]);
-      assert.equal(node.events.length, 501);
-      const at = node.events.indexOf("small/1 hello");
-      assert.ok(fair ? at <= place : at === place, `it came after ${at}`);
-    });
+  test("a small tenant's message comes at once", () => {
+    const node = new Tenants({ turnsPerStep: 1 });
+    node.ask(`${org("big")}.send`, [flood("big", 500)]);
+    node.call(`${org("small")}.send`, [[["small", "1", "hello"]]]);
+    assert.equal(node.events.length, 501);
+    const at = node.events.indexOf("small/1 hello");
+    assert.ok(at <= 2, `it came after ${at}`);
+  });
 
-  test("owners still take turns after a restart, and the messages of an app without `fair` keep their order", () => {
-    for (const wasFair of [true, false]) {
-      const node = new Tenants(wasFair, { turnsPerStep: 1 });
+  test("owners still take turns after a restart, and stored messages without a sender keep their order", (t) => {
+    for (const hasSenders of [true, false]) {
+      const forgetting = hasSenders ? undefined : forgetSenders(t);
+      const node = new Tenants({ turnsPerStep: 1 });
       node.ask(`${org("big")}.send`, [flood("big", 50)]);
       node.ask(`${org("small")}.send`, [[["small", "1", "hello"]]]);
       node.settleUntil(() => node.kernel.state.keyed!.has(org("small")));
-      node.restart(tenants(true));
+      forgetting?.restore();
+      node.restart();
       const at = node.events.indexOf("small/1 hello");
-      assert.ok(wasFair ? at <= 3 : at === 50, `it came after ${at}`);
+      assert.ok(hasSenders ? at <= 3 : at === 50, `it came after ${at}`);
     }
   });
 
@@ -41,7 +38,7 @@ describe("messages", () => {
     const sends = fc.array(fc.tuple(name, fc.array(fc.tuple(name, fc.constantFrom("1", "2")), { maxLength: 12 })));
     fc.assert(
       fc.property(sends, fc.boolean(), (requests, sleeps) => {
-        const node = new Tenants(true, { turnsPerStep: 1 });
+        const node = new Tenants({ turnsPerStep: 1 });
         node.control.sleeps = () => sleeps;
         let count = 0;
         // Requests go round robin among owners. In this order they also run, so that the numbers rise as the messages are sent.
@@ -64,7 +61,7 @@ describe("messages", () => {
   });
 
   test("an erasure does not wait behind the messages of a tenant that has begun another one", () => {
-    const node = new Tenants(true, { turnsPerStep: 1 });
+    const node = new Tenants({ turnsPerStep: 1 });
     for (const of of ["big", "small"]) node.call(`${org(of)}.send`, [flood(of, 300)]);
     node.events.length = 0;
     node.ask(`${org("big")}.floodAndErase`, [500]);
@@ -75,14 +72,12 @@ describe("messages", () => {
   });
 
   test("a failing message holds up only its owner's messages to that service", () => {
-    for (const fair of [true, false]) {
-      const node = new Tenants(fair);
-      node.call(`${org("big")}.book`, [[null, 1]]);
-      node.call(`${org("small")}.book`, [[2]]);
-      assert.deepEqual(node.events, fair ? ["small booked 2"] : []);
-      node.pass(2_000);
-      assert.deepEqual(node.events, fair ? ["small booked 2", "big booked 1"] : ["big booked 1", "small booked 2"]);
-    }
+    const node = new Tenants();
+    node.call(`${org("big")}.book`, [[null, 1]]);
+    node.call(`${org("small")}.book`, [[2]]);
+    assert.deepEqual(node.events, ["small booked 2"]);
+    node.pass(2_000);
+    assert.deepEqual(node.events, ["small booked 2", "big booked 1"]);
   });
 });
 
@@ -92,7 +87,7 @@ describe("timers", () => {
 
   for (const limits of [{}, tinyWindows])
     test(`a sleeping tenant's timer passes those of another, with ${limits === tinyWindows ? "tiny" : "large"} windows`, () => {
-      const node = new Tenants(true, limits);
+      const node = new Tenants(limits);
       const due = node.now + 60_000;
       for (const id of range(200)) node.ask(`${seat("big", id)}.ring`, [[due]]);
       node.call(`${seat("small", 1)}.ring`, [[due]]);
@@ -107,39 +102,35 @@ describe("timers", () => {
       assert.equal(node.kernel.queue.timers.length, 0);
     });
 
-  for (const fair of [true, false]) {
-    const mode = `${fair ? "with" : "without"} \`fair\``;
+  test(`timers within one millisecond fire although their keys do not fit into memory together`, () => {
+    const node = new Tenants({ turnsPerStep: 1, awakeBytes: 400_000 });
+    const due = node.now + 60_000;
+    for (const id of range(800)) node.ask(`${seat("big", id)}.ring`, [[due + 0.75, due + 0.5]]);
+    node.settle();
+    node.sweep();
+    node.jump(70_000);
+    node.settleUntil(() => node.events.length > 0);
+    assert.ok(node.kernel.state.keyed!.size < 600, `${node.kernel.state.keyed!.size} keys are awake`);
+    node.settle();
+    for (const id of range(800))
+      assert.deepEqual(
+        node.events.filter((event) => event.startsWith(`big/${id} `)),
+        [`big/${id} ${due + 0.5}`, `big/${id} ${due + 0.75}`],
+      );
+  });
 
-    test(`timers within one millisecond fire although their keys do not fit into memory together, ${mode}`, () => {
-      const node = new Tenants(fair, { turnsPerStep: 1, awakeBytes: 400_000 });
-      const due = node.now + 60_000;
-      for (const id of range(800)) node.ask(`${seat("big", id)}.ring`, [[due + 0.75, due + 0.5]]);
-      node.settle();
-      node.sweep();
-      node.jump(70_000);
-      node.settleUntil(() => node.events.length > 0);
-      assert.ok(node.kernel.state.keyed!.size < 600, `${node.kernel.state.keyed!.size} keys are awake`);
-      node.settle();
-      for (const id of range(800))
-        assert.deepEqual(
-          node.events.filter((event) => event.startsWith(`big/${id} `)),
-          [`big/${id} ${due + 0.5}`, `big/${id} ${due + 0.75}`],
-        );
-    });
-
-    test(`sleeping timers within one millisecond fire by their fractions if their keys fit, ${mode}`, () => {
-      const node = new Tenants(fair);
-      const times = range(256).map((id) => node.now + 60_000 + (256 - id) / 512);
-      for (const [id, at] of times.entries()) node.ask(`${seat("big", id)}.ring`, [[at]]);
-      node.settle();
-      node.sweep();
-      node.pass(70_000);
-      assert.deepEqual(node.events, times.map((at, id) => `big/${id} ${at}`).reverse());
-    });
-  }
+  test(`sleeping timers within one millisecond fire by their fractions if their keys fit`, () => {
+    const node = new Tenants();
+    const times = range(256).map((id) => node.now + 60_000 + (256 - id) / 512);
+    for (const [id, at] of times.entries()) node.ask(`${seat("big", id)}.ring`, [[at]]);
+    node.settle();
+    node.sweep();
+    node.pass(70_000);
+    assert.deepEqual(node.events, times.map((at, id) => `big/${id} ${at}`).reverse());
+  });
 
   test("a refill reads about as many timers as it takes, and not the whole backlog", () => {
-    const node = new Tenants(true, { awakeBytes: 4 * 150 * 160 });
+    const node = new Tenants({ awakeBytes: 4 * 150 * 160 });
     const due = node.now + 60_000;
     const sizes = { a: 400, b: 2_500, c: 400 };
     for (const [owner, size] of Object.entries(sizes)) {
@@ -159,7 +150,7 @@ describe("timers", () => {
   });
 
   test("the owner that is dealt first does not keep the room of the others", () => {
-    const node = new Tenants(true, { awakeBytes: 4 * 300 * 160 });
+    const node = new Tenants({ awakeBytes: 4 * 300 * 160 });
     const due = node.now + 60_000;
     for (const owner of ["a", "b", "c"]) for (const id of range(300)) node.ask(`${seat(owner, id)}.ring`, [[due]]);
     node.sweep();
@@ -177,7 +168,7 @@ describe("timers", () => {
   });
 
   test("sleeping timers do not outrun the effects that they start, but do not wait for effects that hang", () => {
-    const node = new Tenants(true, { turnsPerStep: 50 });
+    const node = new Tenants({ turnsPerStep: 50 });
     for (const id of range(500)) node.ask(`${seat("big", id)}.mailAt`, [node.now + 60_000]);
     node.settle();
     node.sweep();
@@ -193,23 +184,22 @@ describe("timers", () => {
     assert.equal(effects.size, 500);
   });
 
-  for (const fair of [true, false])
-    test(`sleeping timers keep their share of a busy node while an effect hangs (fair: ${fair})`, () => {
-      const node = new Tenants(fair);
-      for (const id of range(40)) node.ask(`${seat("small", id)}.ring`, [[node.now + 60_000]]);
-      node.settle();
-      node.sweep();
-      node.call("desk.mail", [300]);
-      assert.ok(node.kernel.effects.isBehind);
-      node.jump(60_000);
-      node.call(`${org("big")}.send`, [range(200).map(() => ["big", "1", "flood"])]);
-      assert.equal(node.events.length, 240);
-      const last = node.events.findLastIndex((event) => event.startsWith("small"));
-      assert.ok(last <= 120, `the last timer came after ${last} turns`);
-    });
+  test(`sleeping timers keep their share of a busy node while an effect hangs `, () => {
+    const node = new Tenants();
+    for (const id of range(40)) node.ask(`${seat("small", id)}.ring`, [[node.now + 60_000]]);
+    node.settle();
+    node.sweep();
+    node.call("desk.mail", [300]);
+    assert.ok(node.kernel.effects.isBehind);
+    node.jump(60_000);
+    node.call(`${org("big")}.send`, [range(200).map(() => ["big", "1", "flood"])]);
+    assert.equal(node.events.length, 240);
+    const last = node.events.findLastIndex((event) => event.startsWith("small"));
+    assert.ok(last <= 120, `the last timer came after ${last} turns`);
+  });
 
   test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {
-    const node = new Tenants(true, { ...tinyWindows, backlogBytes: 20_000 });
+    const node = new Tenants({ ...tinyWindows, backlogBytes: 20_000 });
     const due = node.now + 60_000;
     for (const id of range(40)) node.ask(`${seat("big", id)}.ring`, [[due + id]]);
     node.call(`${seat("big", "mails")}.mail`, [20]);
@@ -240,8 +230,8 @@ describe("timers", () => {
       { maxLength: 40, size: "max" },
     );
     fc.assert(
-      fc.property(timers, fc.boolean(), fc.integer({ min: 1, max: 30 }), fc.nat(60), (set, fair, period, restartAt) => {
-        const node = new Tenants(fair, { ...tinyWindows, turnsPerStep: 1 });
+      fc.property(timers, fc.integer({ min: 1, max: 30 }), fc.nat(60), (set, period, restartAt) => {
+        const node = new Tenants({ ...tinyWindows, turnsPerStep: 1 });
         const due = node.now + 60_000;
         for (const [of, id, delays] of set) node.ask(`${seat(of, id)}.ring`, [delays.map((ms) => due + ms)]);
         node.sweep();
@@ -251,7 +241,7 @@ describe("timers", () => {
         node.settleUntil(() => node.events.length >= restartAt);
         node.restart();
         node.pass(1_000);
-        for (const owner of fair ? ["a", "b", "c"] : [""]) {
+        for (const owner of ["a", "b", "c"]) {
           const expected = set
             .flatMap(([of, id, delays]) => delays.map((ms) => ({ ms, event: `${of}/${id} ${due + ms}` })))
             .filter(({ event }) => event.startsWith(owner))
@@ -265,8 +255,4 @@ describe("timers", () => {
       { numRuns: 25 },
     );
   });
-});
-
-test("`fair` is a boolean", () => {
-  assert.throws(() => app({ version: 1, fair: "yes" as never }), { code: "MK_APP_INVALID" });
 });

@@ -61,8 +61,8 @@ class Office extends Service<typeof effects> {
   }
 }
 
-const post = (fair: boolean) =>
-  app({ version: 1, fair })
+const post = () =>
+  app({ version: 1 })
     .service("office", () => new Office())
     .keyed("readers/:id", Reader)
     .outside(effects);
@@ -72,8 +72,8 @@ const pause = { ...shortage, isPaused: true, mayFinish: true };
 const enough = { shortage: undefined, isPaused: false };
 const reader = (id: number | string): string => `readers.--${id}`;
 
-function start(fair: boolean, limits: Partial<KernelLimits> = {}): KernelOnFiles {
-  return new KernelOnFiles(post(fair), { audit: "off", limits: { backlogBytes: 200_000, ...limits } });
+function start(limits: Partial<KernelLimits> = {}): KernelOnFiles {
+  return new KernelOnFiles(post(), { audit: "off", limits: { backlogBytes: 200_000, ...limits } });
 }
 
 const triesOf = ({ tries }: KernelOnFiles, effect: string): number =>
@@ -87,7 +87,7 @@ function runFor(node: KernelOnFiles, ms: number): void {
 }
 
 test("a loop over an effect slows down when its owner is heavy, stops in a shortage, and ends when its work has drained", () => {
-  const node = start(true);
+  const node = start();
   node.operate({ kind: "pauseEffect", name: "mail" });
   node.ask("office.mailPages", [20]);
   node.settle();
@@ -103,21 +103,20 @@ test("a loop over an effect slows down when its owner is heavy, stops in a short
   assert.deepEqual([triesOf(node, "page"), triesOf(node, "mail")], [20, 1_000]);
 });
 
-for (const fair of [true, false])
-  test(`a loop over an effect waits for a backlog of its messages, ${fair ? "with" : "without"} \`fair\``, () => {
-    const node = start(fair, { backlogBytes: 30_000, turnsPerStep: 1 });
-    const outcome = node.ask("office.notePages", [10]);
-    let mostMessages = 0;
-    for (let steps = 0; steps < 5_000 && outcome() === undefined; steps++) {
-      node.step(2);
-      mostMessages = Math.max(mostMessages, node.kernel.state.local.size);
-    }
-    assert.equal(outcome()?.ok, true);
-    assert.ok(mostMessages < 200, `${mostMessages} messages have waited`);
-  });
+test(`a loop over an effect waits for a backlog of its messages`, () => {
+  const node = start({ backlogBytes: 30_000, turnsPerStep: 1 });
+  const outcome = node.ask("office.notePages", [10]);
+  let mostMessages = 0;
+  for (let steps = 0; steps < 5_000 && outcome() === undefined; steps++) {
+    node.step(2);
+    mostMessages = Math.max(mostMessages, node.kernel.state.local.size);
+  }
+  assert.equal(outcome()?.ok, true);
+  assert.ok(mostMessages < 200, `${mostMessages} messages have waited`);
+});
 
 test("in a pause, an owner's effects drain although another of its effects runs for long", () => {
-  const node = start(true);
+  const node = start();
   node.operate({ kind: "pauseEffect", name: "mail" });
   node.call("office.mail", [200]);
   node.call("office.mailPages", [1]);
@@ -129,7 +128,7 @@ test("in a pause, an owner's effects drain although another of its effects runs 
 });
 
 test("in a pause, an effect whose outcome has grown the heap does not stop the other effects of its owner", () => {
-  const node = start(true);
+  const node = start();
   node.call("office.mailPages", [2]);
   node.setMemory(pause);
   runFor(node, 1_000);
@@ -137,30 +136,29 @@ test("in a pause, an effect whose outcome has grown the heap does not stop the o
 });
 
 test("in a pause, outcomes go on that keep less than their arguments have freed", () => {
-  const node = start(true);
+  const node = start();
   for (const id of range(40)) node.call("office.index", [`${id}`.padEnd(20_000, "x")]);
   node.setMemory(pause);
   node.finishEffects();
   assert.equal(node.kernel.state.effects.size, 0);
 });
 
-for (const fair of [true, false])
-  test(`in a shortage, timers wait if each key is a heavy owner of its own, ${fair ? "with" : "without"} \`fair\``, () => {
-    const node = start(fair);
-    for (const id of range(150)) node.call(`${reader(id)}.mail`);
-    node.call(`${reader("next")}.remind`);
-    node.files.isBusy = true;
-    node.setMemory(shortage);
-    node.pass(2_000);
-    assert.equal(node.kernel.backlog.dueTimers.count, 1);
-    node.files.isBusy = false;
-    node.setMemory(enough);
-    runFor(node, 1_000);
-    assert.equal(triesOf(node, "mail"), 151);
-  });
+test(`in a shortage, timers wait if each key is a heavy owner of its own`, () => {
+  const node = start();
+  for (const id of range(150)) node.call(`${reader(id)}.mail`);
+  node.call(`${reader("next")}.remind`);
+  node.files.isBusy = true;
+  node.setMemory(shortage);
+  node.pass(2_000);
+  assert.equal(node.kernel.backlog.dueTimers.count, 1);
+  node.files.isBusy = false;
+  node.setMemory(enough);
+  runFor(node, 1_000);
+  assert.equal(triesOf(node, "mail"), 151);
+});
 
-test("without `fair`, a list is rebuilt although an older message waits for a heavy owner", () => {
-  const node = start(false);
+test("a list is rebuilt although an older message waits for a heavy owner", () => {
+  const node = start();
   for (const id of range(3)) node.call(`${reader(id)}.note`);
   node.call("office.mail", [200]);
   node.setMemory(shortage);

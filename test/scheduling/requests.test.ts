@@ -38,9 +38,9 @@ class ScannedSeat extends Scanned {
   }
 }
 
-function scanned(fair = true, wasUnnamed?: true) {
+function scanned(wasUnnamed?: true) {
   ran = [];
-  return app({ version: 1, fair })
+  return app({ version: 1 })
     .service("reports", () => new Scanned())
     .keyed("orgs/:org", ScannedOrg, { wasUnnamed })
     .keyed("orgs/:org/seats/:id", ScannedSeat, { needsOwner: false });
@@ -54,8 +54,7 @@ function enqueue(node: KernelOnFiles, service: string, label: string, mustRead?:
 
 for (const [title, make, expected] of [
   ["owners take turns", () => scanned(), "a1 b1 live named a2 b2 a3"],
-  ["an owner with `wasUnnamed` keeps one order with its keys", () => scanned(true, true), "a1 b1 live named a2 b2 a3"],
-  ["without `fair`, only a live query overtakes requests", () => scanned(false), "a1 live a2 a3 b1 b2 named"],
+  ["an owner with `wasUnnamed` keeps one order with its keys", () => scanned(true), "a1 b1 live named a2 b2 a3"],
 ] as const)
   test(title, () => {
     const node = new KernelOnFiles(make(), { audit: "off" });

@@ -10,7 +10,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import fc from "../lib/fast-check.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
-import { org, range, seat } from "./tenants.ts";
+import { forgetSenders, org, range, seat } from "./tenants.ts";
 
 const effects = { mail: effect(async (_, text: string) => text) };
 let seen: { readonly to: string; readonly text: string }[] = [];
@@ -75,8 +75,8 @@ class Member extends Actor {
   }
 }
 
-const actors = (fair: boolean) =>
-  app({ version: 1, fair })
+const actors = () =>
+  app({ version: 1 })
     .service("audit", () => new Actor("audit"))
     .service("gateway", () => new Actor("gateway"))
     .keyed("orgs/:org", Tenant)
@@ -90,8 +90,8 @@ const shortage = { shortage: "memory is short", isPaused: false };
 const toBig = (method: Send[1], keys = 4, text = ""): Send[] =>
   range(100).map((at) => [seat("big", at % keys), method, `${at} ${text}`]);
 
-function withHeavyOwner(fair = true, sleeps = false): KernelOnFiles {
-  const node = new KernelOnFiles(actors(fair), {
+function withHeavyOwner(sleeps = false): KernelOnFiles {
+  const node = new KernelOnFiles(actors(), {
     audit: "off",
     limits: { backlogBytes },
     sleepsNow: () => sleeps,
@@ -106,7 +106,7 @@ describe("a light owner is answered at once", () => {
   for (const shared of ["audit", org("common")])
     for (const sleeps of [false, true])
       test(`by ${shared}, for which the heavy owner has a message${sleeps ? ", while keys sleep" : ""}`, () => {
-        const node = withHeavyOwner(true, sleeps);
+        const node = withHeavyOwner(sleeps);
         node.call(`${big}.send`, [[...toBig("mail"), [shared, "note"], ...toBig("mail")]]);
         assert.equal(seen.length, 5);
         assert.equal(node.call(`${small}.ask`, [["gateway", shared]]), "done");
@@ -129,11 +129,13 @@ describe("a light owner is answered at once", () => {
     assert.equal(node.call(`${small}.ask`, [[big]]), "done");
   });
 
-  for (const wasFair of [true, false])
-    test(`after a restart of an app ${wasFair ? "with" : "without"} \`fair\``, () => {
-      const node = withHeavyOwner(wasFair);
+  for (const hasSenders of [true, false])
+    test(`after a restart, if the stored messages have ${hasSenders ? "" : "no "}senders`, (t) => {
+      const forgetting = hasSenders ? undefined : forgetSenders(t);
+      const node = withHeavyOwner();
       node.call(`${big}.send`, [[...toBig("mail"), ["audit", "note"]]]);
-      node.restart(actors(true));
+      forgetting?.restore();
+      node.restart();
       assert.equal(node.call(`${small}.ask`, [["audit"]]), "done");
     });
 });
@@ -219,22 +221,21 @@ test("messages between light owners never wait, and only those to the heavy owne
   );
 });
 
-for (const fair of [true, false])
-  test(`a heavy owner's timers and messages that add no work are not slowed down (fair: ${fair})`, () => {
-    const node = withHeavyOwner(fair, true);
-    node.call(`${seat("big", "timers")}.later`, [toBig("note")]);
-    node.pass(1_001);
-    assert.equal(seen.length, 100);
-    node.call("gateway.send", [[...toBig("mail").slice(0, 5), ...toBig("note")]]);
-    assert.equal(seen.length, 205);
-  });
+test(`a heavy owner's timers and messages that add no work are not slowed down `, () => {
+  const node = withHeavyOwner(true);
+  node.call(`${seat("big", "timers")}.later`, [toBig("note")]);
+  node.pass(1_001);
+  assert.equal(seen.length, 100);
+  node.call("gateway.send", [[...toBig("mail").slice(0, 5), ...toBig("note")]]);
+  assert.equal(seen.length, 205);
+});
 
 describe("the channel from a peer", () => {
   function connected(limits: Partial<KernelLimits> = {}) {
     const world = new KernelWorld(() => 0);
     world.perform = () => undefined;
     const options = {
-      app: actors(true) as unknown as AppDefinition,
+      app: actors() as unknown as AppDefinition,
       limits: { backlogBytes, inboxMemoryBytes: 50_000, ...limits },
     };
     const node = world.add("node", { ...options, dials: [] });

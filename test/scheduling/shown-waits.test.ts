@@ -47,7 +47,7 @@ function assertPassesThrough(node: KernelOnFiles, expected: string): void {
 
 /** A node with a sleeping seat that is in no cache, and that has a timer in a minute. */
 function withSleeper(): Tenants {
-  const node = new Tenants(false);
+  const node = new Tenants();
   node.call(`${seat("a", 1)}.ring`, [[node.now + 60_000]]);
   node.sweep();
   node.operate({ kind: "flushSorted" });
@@ -134,7 +134,7 @@ test("requests, messages and timers are shown while they wait for a sweep", () =
 });
 
 test("outcomes of effects and timers are shown while memory is short", () => {
-  const node = new Tenants(false);
+  const node = new Tenants();
   node.call("desk.mail", [2]);
   node.call("desk.mailLater", [3]);
   node.setMemory({ shortage: "the heap is full", isPaused: true });
@@ -146,7 +146,7 @@ test("outcomes of effects and timers are shown while memory is short", () => {
 });
 
 test("deferred messages, and messages behind one that has failed, are shown", () => {
-  const node = new Tenants(false);
+  const node = new Tenants();
   node.call("desk.queue", [["ann"]]);
   node.call(`${org("a")}.book`, [[null, 1, 2]]);
   assert.equal(shownWaits(node.kernel), "1 deferred: guard, 3 messages: retry");

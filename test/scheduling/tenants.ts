@@ -1,4 +1,6 @@
 /** An app with tenants whose handlers report what runs, and a kernel for it whose keys sleep when the test says so. */
+import type { TestContext } from "node:test";
+import { ActiveTurn } from "#maceken/turn/running/active-turn.js";
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
@@ -136,8 +138,12 @@ export class Desk extends Service<typeof effects> {
   }
 }
 
-export const tenants = (fair: boolean, version = 1) =>
-  app({ version, fair })
+/** Messages are stored without their senders, as in data of apps without `defaults`, until the result is restored. */
+export const forgetSenders = (t: TestContext) =>
+  t.mock.method(ActiveTurn.prototype, "sendingOwner", (() => undefined) as never).mock;
+
+export const tenants = (version = 1) =>
+  app({ version })
     .service("desk", () => new Desk())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/seats/:id", Seat, { needsOwner: false })
@@ -151,9 +157,9 @@ export class Tenants extends KernelOnFiles {
   readonly events: string[] = [];
   readonly control: { sleeps: () => boolean };
 
-  constructor(fair: boolean, limits: Partial<KernelLimits> = {}) {
+  constructor(limits: Partial<KernelLimits> = {}) {
     const control = { sleeps: () => false };
-    super(tenants(fair), { sleepsNow: () => control.sleeps(), audit: "off", limits });
+    super(tenants(), { sleepsNow: () => control.sleeps(), audit: "off", limits });
     this.control = control;
     report = (event) => this.events.push(event);
   }

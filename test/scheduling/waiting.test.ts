@@ -8,7 +8,7 @@ import { shownWaits } from "./shown-waits.ts";
 import { org, range, Tenants } from "./tenants.ts";
 
 function duringRebuild(seats: number): Tenants {
-  const node = new Tenants(false, { turnsPerStep: 1 });
+  const node = new Tenants({ turnsPerStep: 1 });
   node.call(`${org("a")}.send`, [range(seats).map((id) => ["a", String(id), ""])]);
   node.events.length = 0;
   node.kernel.queue.addSystem({ kind: "system", what: "a rebuild begins", run: () => beginRebuild(node) });

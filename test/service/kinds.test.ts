@@ -49,7 +49,7 @@ test("wrong declarations are refused with their cause", () => {
     // @ts-expect-error the types refuse it too
     [() => orgs.keyed("teams/:team", Org, { unnamed: true }), /no option "unnamed"/],
     [() => orgs.keyed("orgs/:org/tickets/:id", Ticket, { wasUnnamed: true }), /cannot have `wasUnnamed`/],
-    [() => orgs.keyed("teams/:team", Org, { wasUnnamed: true }).keyed(() => new Org("")), /still has keyed\(make\)/],
+    [() => (orgs.keyed as Function)(() => new Org("")), /takes a path and a class/],
     // @ts-expect-error the types refuse it too
     [() => orgs.service("orgs", () => new Org("")), /name of a service/],
     [() => orgs.http({ basePath: "/orgs/v1" }), /begins like the base path/],
@@ -111,9 +111,12 @@ class Cart extends Service {
   }
 }
 
-test("a kind with wasUnnamed has the keys of keyed(make), under both addresses, and no key is a named service", async () => {
+test("a kind with wasUnnamed has its keys under both addresses, and no key is a named service", async () => {
   const base = (version: number) => app({ version }).service("stats", () => new Cart(""));
-  await using system = await startSystem({ shop: base(1).keyed((customer) => new Cart(customer)), other: callerApp });
+  await using system = await startSystem({
+    shop: base(1).keyed("carts/:customer", Cart, { wasUnnamed: true }),
+    other: callerApp,
+  });
   const caller = system.client("other/caller");
   await caller.callUnnamed("a@b");
   await assert.rejects(system.upgrade("shop", base(2).keyed("carts/:customer", Cart)), {

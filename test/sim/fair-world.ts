@@ -10,11 +10,11 @@ function workOf(team: string): Step[] {
   return [{ mails: 6 }, ...messages, ...timers];
 }
 
-export function busyTeams(fair: boolean) {
+export function busyTeams() {
   const steps = teams.map((team) => ({ asks: team, to: workOf(team) }));
   const run = call<typeof Team>("office/teams")("boss").run(steps);
   return world({
-    nodes: { office: office(fair) },
+    nodes: { office: office() },
     clients: { ann: [run, run] },
     effects: { mail: () => [{ ok: true, value: undefined }] },
     properties: [

@@ -1,5 +1,5 @@
 /**
- * Goal: the simulator tries the orders that `fair` allows, its judge accepts those and no others, and all work ends under a tiny budget.
+ * Goal: the simulator tries the orders that round robin allows, its judge accepts those and no others, and all work ends under a tiny budget.
  * Method: worlds whose mistakes are known, and kernels that break an order on purpose.
  */
 import assert from "node:assert/strict";
@@ -13,12 +13,11 @@ import { busyTeams } from "./fair-world.ts";
 const quick = { seed: 1, shrink: false, faultyMs: 300, audit: "off" } as const;
 
 for (const [what, worldOf] of Object.entries(mistakes))
-  test(`relying on one order of all ${what} is a mistake only with \`fair\`, and its seed repeats it`, async () => {
-    const { violation } = await simulate(worldOf(true), { ...quick, seeds: 200 });
+  test(`relying on one order of all ${what} is a mistake , and its seed repeats it`, async () => {
+    const { violation } = await simulate(worldOf(), { ...quick, seeds: 200 });
     assert.equal(violation?.property, "x is first");
-    const again = await simulate(worldOf(true), { ...quick, seed: violation.seed, seeds: 1 });
+    const again = await simulate(worldOf(), { ...quick, seed: violation.seed, seeds: 1 });
     assert.equal(again.violation?.atMs, violation.atMs);
-    assert.equal((await simulate(worldOf(false), { ...quick, seeds: violation.seed })).violation, undefined);
   });
 
 test("an owner can fall further behind than the rotation of a kernel lets it", async () => {
@@ -28,7 +27,7 @@ test("an owner can fall further behind than the rotation of a kernel lets it", a
     { tells: "v", text: "0" },
     { tells: "x", text: "1" },
   ];
-  const { violation } = await simulate(teamWorld(true, steps, inOrder), { ...quick, seeds: 30, faults: [] });
+  const { violation } = await simulate(teamWorld(steps, inOrder), { ...quick, seeds: 30, faults: [] });
   assert.equal(violation?.property, "x is first");
 });
 
@@ -37,27 +36,25 @@ for (const [what, worldOf] of Object.entries(promises))
     assert.equal((await simulate(worldOf(), { ...quick, seeds: 6 })).violation, undefined);
   });
 
-for (const fair of [true, false]) {
-  test(`all work ends in its order under a tiny budget, ${fair ? "with" : "without"} \`fair\``, async () => {
-    let heldBack = 0;
-    const options: InternalOptions = {
-      ...quick,
-      seeds: 3,
-      limits: { pinnedBytes: 4_000, awakeBytes: 5_000 },
-      onTrace: ({ what }) => void (what.includes("so new work waits for") && heldBack++),
-    };
-    assert.equal((await simulate(busyTeams(fair), options)).violation, undefined);
-    assert.ok(heldBack > 0);
-  });
+test(`all work ends in its order under a tiny budget`, async () => {
+  let heldBack = 0;
+  const options: InternalOptions = {
+    ...quick,
+    seeds: 3,
+    limits: { pinnedBytes: 4_000, awakeBytes: 5_000 },
+    onTrace: ({ what }) => void (what.includes("so new work waits for") && heldBack++),
+  };
+  assert.equal((await simulate(busyTeams(), options)).violation, undefined);
+  assert.ok(heldBack > 0);
+});
 
-  test(`the judge notices a kernel that reverses the messages of a turn, ${fair ? "with" : "without"} \`fair\``, async () => {
-    const kernel: NonNullable<InternalOptions["tampering"]>["kernel"] = (made) => {
-      const { local } = coreOf(made).queue;
-      const add = local.add.bind(local);
-      local.add = (ids) => add(ids.toReversed());
-    };
-    const options: InternalOptions = { ...quick, seeds: 1, tampering: { kernel } };
-    const { violation } = await simulate(busyTeams(fair), options);
-    assert.equal(violation?.property, "messages and timers keep their order");
-  });
-}
+test(`the judge notices a kernel that reverses the messages of a turn`, async () => {
+  const kernel: NonNullable<InternalOptions["tampering"]>["kernel"] = (made) => {
+    const { local } = coreOf(made).queue;
+    const add = local.add.bind(local);
+    local.add = (ids) => add(ids.toReversed());
+  };
+  const options: InternalOptions = { ...quick, seeds: 1, tampering: { kernel } };
+  const { violation } = await simulate(busyTeams(), options);
+  assert.equal(violation?.property, "messages and timers keep their order");
+});

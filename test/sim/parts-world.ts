@@ -62,9 +62,23 @@ export class Talker extends Service {
   }
 }
 
+class FirstTalker extends Talker {
+  constructor() {
+    super(1);
+  }
+}
+
+class SecondTalker extends Talker {
+  constructor() {
+    super(2);
+  }
+}
+
 export const cartsOf = (version: number) =>
   app({ version })
-    .keyed(() => new Talker(version))
+    .keyed("talkers/:key", (version === 1 ? FirstTalker : SecondTalker) as new (key: string) => Talker, {
+      wasUnnamed: true,
+    })
     .service("list", () => new Talker(version));
 const shop = app({ version: 1 }).service("desk", () => new Talker(1));
 

@@ -62,7 +62,7 @@ export class Shop extends Service<typeof effects> {
   }
   /** `note`: goes to the bank too, longer than a stranger's frame may be. */
   buy(customer: string, amount: number, note = "") {
-    const answer = this.turn.deferReply<string>();
+    const answer = this.turn.event<string>();
     this.turn.when(this.bank.transfer(customer, this.name, amount, note), this.onPaid, customer, answer);
     this.log.push({ customer, at: Date.now(), luck: Math.random() });
     return answer;

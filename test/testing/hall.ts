@@ -17,4 +17,4 @@ class Hall extends Service {
   }
 }
 export const hallWith = (retired: readonly string[]) => app({ version: 2, retired }).service("hall", () => new Hall());
-export const halls = app({ version: 2 }).keyed(() => new Hall());
+export const halls = app({ version: 2 }).keyed("halls/:key", Hall as new (key: string) => Hall, { wasUnnamed: true });

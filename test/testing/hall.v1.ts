@@ -16,4 +16,4 @@ export class Hall extends Service {
   }
 }
 export default app({ version: 1 }).service("hall", () => new Hall());
-export const halls = app({ version: 1 }).keyed(() => new Hall());
+export const halls = app({ version: 1 }).keyed("halls/:key", Hall as new (key: string) => Hall, { wasUnnamed: true });

@@ -74,7 +74,7 @@ class Shop extends Service {
 
 const cartsOf = (version: number, options: { sleep?: boolean } = {}) =>
   app({ version })
-    .keyed(() => new Cart(), options)
+    .keyed("carts/:key", Cart as new (key: string) => Cart, { wasUnnamed: true, ...options })
     .service("list", () => new Store())
     .outside(effects);
 const carts = cartsOf(1);
@@ -99,13 +99,13 @@ for (const parts of [1, 2, 4])
 
     test("keys, a named service and another node call each other, and each message is listed once", async () => {
       await using system = await startSystem({ carts, shop }, options);
-      assert.equal(await system.client(`carts/${near}`).give(far, "apples"), 1);
-      assert.equal(await system.client(`carts/${far}`).order(), "carts");
-      await system.client("carts/ann@example.org").add("pears");
-      assert.deepEqual(system.read(`carts/${far}`).items, ["apples", "parcel"]);
-      assert.match(system.inspect("carts/ann@example.org"), /pears/);
+      assert.equal(await system.client("carts/carts")(near).give(far, "apples"), 1);
+      assert.equal(await system.client("carts/carts")(far).order(), "carts");
+      await system.client("carts/carts")("ann@example.org").add("pears");
+      assert.deepEqual(system.read("carts/carts")(far)!.items, ["apples", "parcel"]);
+      assert.match(system.inspect("carts/carts")("ann@example.org"), /pears/);
       assert.equal(system.read("carts/list").values.size, 2);
-      assert.deepEqual(system.sent(`carts/${far}`), [
+      assert.deepEqual(system.sent("carts/carts")(far), [
         { from: "carts", method: "add", args: ["apples"] },
         { from: "client", method: "order", args: [] },
         { from: "shop", method: "add", args: ["parcel"] },
@@ -117,7 +117,7 @@ for (const parts of [1, 2, 4])
     test("idle years pass without events, also after a crash, and the parts still reach each other", async () => {
       await using system = await startSystem({ carts, shop }, options);
       for (const count of [1, 2]) {
-        assert.equal(await system.client(`carts/${near}`).give(far, "apples"), count);
+        assert.equal(await system.client("carts/carts")(near).give(far, "apples"), count);
         await system.advance("3650 d");
         system.crash("carts", { key: far, downMs: "30 d" });
         await system.advance("3650 d");
@@ -142,8 +142,8 @@ for (const parts of [1, 2, 4])
       const mail = (to: string) => void mails.push(to);
       await using system = await startSystem({ carts }, { ...options, effects: { carts: { mail } } });
       for (const key of [far, near]) {
-        await system.client(`carts/${key}`).mail();
-        await system.client(`carts/${key}`).spoil();
+        await system.client("carts/carts")(key).mail();
+        await system.client("carts/carts")(key).spoil();
         await system.advance("1 s");
       }
       await system.advance("1 min");
@@ -156,7 +156,7 @@ for (const parts of [1, 2, 4])
 
     test("mistakes name the node", async () => {
       const system = await startSystem({ carts }, options);
-      await system.client(`carts/${far}`).spoil();
+      await system.client("carts/carts")(far).spoil();
       await assert.rejects(
         system.waitUntil(() => false),
         { message: /a timer of carts, / },
@@ -164,21 +164,21 @@ for (const parts of [1, 2, 4])
       await system.advance("1 min");
       await assert.rejects(system.stop(), { code: "MK_PARKED", message: /\n {2}carts: / });
       await using other = await startSystem({ carts }, options);
-      await assert.rejects(other.client(`carts/${far}`).mail(), { remedy: /effects: { carts: { mail/ });
+      await assert.rejects(other.client("carts/carts")(far).mail(), { remedy: /effects: { carts: { mail/ });
     });
 
     test("a call outlasts a crash, a move and a partition", async () => {
       await using system = await startSystem({ carts, shop }, options);
-      const late = system.client(`carts/${far}`).later(near);
+      const late = system.client("carts/carts")(far).later(near);
       await system.advance("10 s");
       system.crash("carts");
       await system.advance("10 s");
       await Promise.all([system.move("carts", far), system.move("carts", near), system.move("carts", far)]);
       const heal = system.partition("carts", "shop");
-      const ordered = system.client(`carts/${far}`).order();
+      const ordered = system.client("carts/carts")(far).order();
       await system.advance("1 min");
       assert.equal(await late, 1);
-      assert.deepEqual(system.read(`carts/${far}`).items, []);
+      assert.deepEqual(system.read("carts/carts")(far)!.items, []);
       heal();
       await system.advance("1 min");
       assert.equal(await ordered, "carts");
@@ -189,15 +189,15 @@ for (const parts of [1, 2, 4])
         for (let steps = 0; steps < 60; steps += 9) {
           await using system = await startSystem({ carts, shop }, options);
           const begun = system.now();
-          const ordered = system.client(`carts/${far}`).order();
+          const ordered = system.client("carts/carts")(far).order();
           let left = steps;
           await system.waitUntil(() => left-- === 0).catch(() => {});
           const posted = system.fetch("carts", post(`${key}/give`, "other", "apples"));
           await system.move("carts", key);
           assert.equal(await ordered, "carts");
           assert.equal((await posted).status, 200);
-          assert.deepEqual(system.read(`carts/${far}`).items, ["parcel"]);
-          assert.deepEqual(system.read("carts/other").items, ["apples"]);
+          assert.deepEqual(system.read("carts/carts")(far)!.items, ["parcel"]);
+          assert.deepEqual(system.read("carts/carts")("other")!.items, ["apples"]);
           assert.equal(system.sent("shop/shop").length, 1);
           assert.equal(system.now(), begun);
         }
@@ -205,41 +205,41 @@ for (const parts of [1, 2, 4])
 
     test("an upgrade that fails for a sleeping key stops only that key", async () => {
       await using system = await startSystem({ carts }, options);
-      await system.client(`carts/${near}`).add("apples");
-      await system.client(`carts/${far}`).add("poison");
+      await system.client("carts/carts")(near).add("apples");
+      await system.client("carts/carts")(far).add("poison");
       await system.upgrade("carts", cartsOf(2));
-      assert.equal(await system.client(`carts/${near}`).add("pears"), 2);
-      assert.equal(system.read(`carts/${near}`).upgrades, 1);
-      await assert.rejects(system.client(`carts/${far}`).add("pears"), /cannot be upgraded/);
+      assert.equal(await system.client("carts/carts")(near).add("pears"), 2);
+      assert.equal(system.read("carts/carts")(near)!.upgrades, 1);
+      await assert.rejects(system.client("carts/carts")(far).add("pears"), /cannot be upgraded/);
     });
 
     test("an upgrade takes all awake keys or none", async () => {
       await using system = await startSystem({ carts: awakeCartsOf(1) }, options);
-      const upgrades = () => [near, far].map((key) => system.read(`carts/${key}`).upgrades);
-      for (const key of [near, far]) await system.client(`carts/${key}`).add("apples");
+      const upgrades = () => [near, far].map((key) => system.read("carts/carts")(key)!.upgrades);
+      for (const key of [near, far]) await system.client("carts/carts")(key).add("apples");
       await system.upgrade("carts", awakeCartsOf(2));
       assert.deepEqual(upgrades(), [1, 1]);
-      await system.client(`carts/${far}`).add("poison");
+      await system.client("carts/carts")(far).add("poison");
       await assert.rejects(system.upgrade("carts", awakeCartsOf(3)), { code: "MK_UPGRADE_FAILED" });
       assert.deepEqual(upgrades(), [1, 1]);
-      assert.equal(await system.client(`carts/${near}`).give(far, "pears"), 3);
+      assert.equal(await system.client("carts/carts")(near).give(far, "pears"), 3);
     });
 
     test("a backup has all keys", async () => {
       await using system = await startSystem({ carts, shop }, options);
-      const give = (item: string) => system.client(`carts/${near}`).give(far, item);
+      const give = (item: string) => system.client("carts/carts")(near).give(far, item);
       await give("apples");
-      const late = system.client(`carts/${far}`).later(near);
+      const late = system.client("carts/carts")(far).later(near);
       await system.advance("1 s");
       const backup = system.backup("carts");
       await give("pears");
-      await system.client(`carts/${near}`).order();
+      await system.client("carts/carts")(near).order();
       await system.restore("carts", backup);
       await give("plums");
-      assert.deepEqual(system.read(`carts/${far}`).items, ["apples", "plums"]);
+      assert.deepEqual(system.read("carts/carts")(far)!.items, ["apples", "plums"]);
       await system.advance("1 min");
       assert.equal(await late, 1);
-      assert.equal(await system.client(`carts/${far}`).order(), "carts");
+      assert.equal(await system.client("carts/carts")(far).order(), "carts");
     });
 
     test("the properties of a world see all keys", async () => {
@@ -249,8 +249,8 @@ for (const parts of [1, 2, 4])
       );
       for (const [at, each] of declared.entries()) {
         await using system = await startSystem<{ carts: typeof carts }>(each, at === 0 ? {} : options);
-        await system.client(`carts/${near}`).add("apples");
-        await assert.rejects(system.client(`carts/${near}`).give(far, "apples"), { name: "RuleBroken" });
+        await system.client("carts/carts")(near).add("apples");
+        await assert.rejects(system.client("carts/carts")(near).give(far, "apples"), { name: "RuleBroken" });
       }
     });
   });
@@ -260,16 +260,16 @@ describe("only with parts", () => {
 
   test("a crash or a move of one part leaves the other alone", async () => {
     await using system = await startSystem({ carts: awakeCartsOf(1) }, options);
-    const addToBoth = () => Promise.all([near, far].map((key) => system.client(`carts/${key}`).add("apples")));
+    const addToBoth = () => Promise.all([near, far].map((key) => system.client("carts/carts")(key).add("apples")));
     await addToBoth();
     await system.move("carts", far);
     await addToBoth();
     assert.deepEqual(
-      [near, far].map((key) => system.read(`carts/${key}`).restarts),
+      [near, far].map((key) => system.read("carts/carts")(key)!.restarts),
       [0, 1],
     );
     system.crash("carts", { key: near, downMs: "1 min" });
-    const given = system.client(`carts/${far}`).give(near, "pears");
+    const given = system.client("carts/carts")(far).give(near, "pears");
     assert.equal((await system.fetch("carts", post(`${far}/add`, "plums"))).status, 200);
     await assert.rejects(
       system.waitUntil(() => false),
@@ -282,10 +282,10 @@ describe("only with parts", () => {
   test("the data of production bring their parts", async () => {
     const data = join(folder, "carts");
     const { node } = await started(carts, { name: "carts", data, parts: 2 });
-    await node.client(near).give(far, "apples");
+    await node.client("carts")(near).give(far, "apples");
     await node.stop();
     await using system = await startSystem({ carts }, { from: { carts: data } });
-    assert.equal(await system.client(`carts/${near}`).give(far, "pears"), 2);
+    assert.equal(await system.client("carts/carts")(near).give(far, "pears"), 2);
     await assert.rejects(startSystem({ carts }, { from: { carts: data }, parts: { carts: 4 } }), {
       code: "MK_PARTS_DIFFER",
       remedy: /parts: { carts: 2 }.*restore BACKUP TARGET --parts 4/,
@@ -296,7 +296,7 @@ describe("only with parts", () => {
     const [data, older] = [join(folder, "uneven"), join(folder, "older")];
     for (const item of ["apples", "pears"]) {
       const { node } = await started(carts, { name: "carts", data, parts: 2 });
-      await node.client(near).give(far, item);
+      await node.client("carts")(near).give(far, item);
       await node.stop();
       if (item === "apples") cpSync(data, older, { recursive: true });
     }

@@ -95,5 +95,11 @@ export const ordersOf = (version: number) =>
       status: (rejection) => ((rejection.details as { code?: string } | undefined)?.code === "FORBIDDEN" ? 403 : 409),
     });
 export const orders = ordersOf(1);
-export const carts = app({ version: 3 }).keyed(() => new Recorder<string>());
+export const carts = app({ version: 3 }).keyed(
+  "carts/:key",
+  Recorder<string> as new (
+    key: string,
+  ) => Recorder<string>,
+  { wasUnnamed: true },
+);
 export const ann: User = { id: "ann", role: "customer" };

@@ -94,9 +94,9 @@ describe("a shop", () => {
 
   test("each cart is its own", async () => {
     await using system = await startSystem({ carts });
-    await system.client("carts/ann").put("apples");
-    assert.deepEqual(system.read("carts/ann").got, ["apples"]);
-    assert.throws(() => system.read("carts/ben"), { code: "MK_SERVICE_UNKNOWN" });
+    await system.client("carts/carts")("ann").put("apples");
+    assert.deepEqual(system.read("carts/carts")("ann")!.got, ["apples"]);
+    assert.equal(system.read("carts/carts")("ben"), undefined);
   });
 });
 
@@ -260,7 +260,7 @@ describe("what a test can ask for", () => {
 test("an upgrade from a copy of the old module is refused, until the new app lists it as retired", async () => {
   // This comes first, because a module stays retired for the rest of the process.
   await using keyed = await startSystem({ halls: hallsBefore });
-  await keyed.client("halls/hall@bonn").sell();
+  await keyed.client("halls/halls")("hall@bonn").sell();
   await assert.rejects(keyed.upgrade("halls", halls), { message: /: hall@bonn is a Hall of / });
 
   await using system = await startSystem({ hall: hallBefore });

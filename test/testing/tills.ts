@@ -80,12 +80,12 @@ export class Org extends Service {
   }
 }
 
-/** `explicit`: the value of `fair`, `needsOwner` and `sleep`. */
+/** `explicit`: the value of `needsOwner` and `sleep`. */
 export function shopWith(explicit?: boolean) {
-  return app({ version: 1, fair: explicit })
+  return app({ version: 1 })
     .service("till", () => new Till())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/items/:id", Item as new (org: string, id: string) => Item, { needsOwner: explicit })
-    .keyed(() => new Till(), { sleep: explicit })
+    .keyed("tills/:key", Till as new (key: string) => Till, { wasUnnamed: true, sleep: explicit })
     .outside(effects);
 }

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, Rejection, Service, type Deferred, type Messages, type Outcome, type Reply } from "#maceken/index.js";
+import { app, Rejection, Service, type DurableEvent, type Messages, type Outcome, type Reply } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 
@@ -22,7 +22,7 @@ class Office extends Service {
     cancel: true,
     misuse: true,
   };
-  event: (Reply<string> & Deferred<string>) | undefined;
+  event: (Reply<string> & DurableEvent<string>) | undefined;
   work: Promise<unknown> | undefined;
   readonly heard: string[] = [];
 

@@ -12,7 +12,7 @@ import {
   Rejection,
   Service,
   watch,
-  type Deferred,
+  type DurableEvent,
   type Messages,
   type Outcome,
   type Ref,
@@ -58,7 +58,7 @@ class Worker extends Service {
   n = 0;
   failures = 0;
   failUntil = 0;
-  waiting: Deferred<string>[] = [];
+  waiting: DurableEvent<string>[] = [];
   seen: unknown[] = [];
   kept: Reply<unknown> | null = null;
   other: Ref<Worker> = ref<Worker>("b/worker");
@@ -80,7 +80,7 @@ class Worker extends Service {
     throw new Rejection("no", { code: "NO", n: this.n });
   }
   later() {
-    const deferred = this.turn.deferReply<string>();
+    const deferred = this.turn.event<string>();
     this.waiting.push(deferred);
     return deferred;
   }
@@ -89,7 +89,7 @@ class Worker extends Service {
     this.waiting = [];
   }
   pair() {
-    const deferred = this.turn.deferReply<string>();
+    const deferred = this.turn.event<string>();
     deferred.resolve("now");
     return deferred;
   }

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { app, type Deferred, Service, type Messages } from "#maceken/index.js";
+import { app, type DurableEvent, Service, type Messages } from "#maceken/index.js";
 import { callerOf } from "#maceken/node/http/user.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
@@ -53,7 +53,7 @@ class Desk extends Service<{}, User> {
   }
   addDeferred(value: unknown): unknown {
     this.seen.push(value);
-    const answer: Deferred<unknown> = this.turn.deferReply<unknown>();
+    const answer: DurableEvent<unknown> = this.turn.event<unknown>();
     answer.resolve(value);
     return answer;
   }
@@ -141,7 +141,9 @@ test("a message that is declared readOnly changes nothing and waits for nothing;
 test("a service for a key that a read-only message asks first leaves no trace, and may not write either", () => {
   const node = new TestWorld().node(
     "a",
-    app({ version: 1 }).keyed(() => new Desk()),
+    app({ version: 1 })
+      .keyed("desks/:key", Desk as new (key: string) => Desk, { wasUnnamed: true })
+      .http({ exactPaths: false }),
   );
   const { executed } = node.kernel;
   assert.equal(node.value("ann.read"), 0);

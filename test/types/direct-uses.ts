@@ -88,7 +88,7 @@ export class Book extends Service {
     return ref(Shelf, this.shelf).grow(1);
   }
   reserve() {
-    return this.turn.deferReply<number>();
+    return this.turn.event<number>();
   }
 }
 

@@ -86,7 +86,7 @@ for await (const { rows } of api.orgs("acme").tickets.live("open")) is<{ id: str
 export const keyOf = ({ params }: KeptCall): string | undefined => params?.[0];
 
 // Kinds beside `keyed(make)`.
-const mixed = desk.keyed(() => new Counter());
+const mixed = desk.keyed("counters/:key", Counter, { wasUnnamed: true });
 is<number>()(await browserClient<typeof mixed>("/")["ann"]!.add());
 is<string>()(await browserClient<typeof mixed>("/").orgs("acme").open("printer"));
 const mixedNode = await startNode({ app: mixed, name: "desk", data: "data" });

@@ -18,7 +18,7 @@ export class Counter extends Service {
   }
 }
 const shop = app({ version: 1 }).service("counter", () => new Counter());
-const carts = app({ version: 1 }).keyed(() => new Counter());
+const carts = app({ version: 1 }).keyed("counters/:key", Counter, { wasUnnamed: true });
 type Shop = System<{ shop: typeof shop }>;
 type AnyApp = App<any, any, any, any>;
 const system = await startSystem({ shop });

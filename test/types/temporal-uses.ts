@@ -26,7 +26,7 @@ const clocks = app({ version: 1 }).service("clock", () => new Clock());
 
 export async function use(): Promise<void> {
   milliseconds(hour);
-  effect(async () => {}, { timeoutMs: hour, retryDelayMs: hour, maxRetryDelayMs: hour, spacingMs: hour });
+  effect(async () => {}, { timeoutMs: hour, retryDelayMs: hour, maxRetryDelayMs: hour, rate: { count: 1, per: hour } });
   client("http://localhost", { deadlineMs: hour });
   new Silence({ intervalMs: hour, timeoutMs: hour });
   await startNode({ app: clocks, name: "a", data: "data", maxTurnMs: hour, keepAnswers: hour, keepArchive: hour });

@@ -13,7 +13,7 @@ import {
   startNode,
   watch,
   type Client,
-  type Deferred,
+  type DurableEvent,
   type EffectContext,
   type Exclusive,
   type MaceKenError,
@@ -52,7 +52,7 @@ export class Depot extends Service {
     return this.stock.get(from)!;
   }
   count(item: string) {
-    return this.turn.deferReply<string>();
+    return this.turn.event<string>();
   }
   label(item: string, copies?: number) {}
 }
@@ -161,7 +161,7 @@ export interface CounterApi {
 export class Counter extends Service implements Serves<CounterApi> {
   static readonly messages: Messages<Counter, CounterApi> = { count: true, total: true };
   count(item: string) {
-    return this.turn.deferReply<string>();
+    return this.turn.event<string>();
   }
   total() {
     return 1;
@@ -177,7 +177,7 @@ export class Counter extends Service implements Serves<CounterApi> {
 
 export class BadCounter extends Service implements Serves<CounterApi> {
   count(item: string) {
-    return this.turn.deferReply<string>();
+    return this.turn.event<string>();
   }
   // @ts-expect-error the interface promises a number
   total() {
@@ -226,7 +226,7 @@ export class Answers extends Service {
   async later() {
     return 1;
   }
-  soonOrNow(): Deferred<number> | number {
+  soonOrNow(): DurableEvent<number> | number {
     return 1;
   }
 }
@@ -510,9 +510,9 @@ export class Described extends Service {
 export async function namedBesideKeyed(): Promise<void> {
   const first = app({ version: 1 })
     .service("described", () => new Described())
-    .keyed(() => new Seller());
+    .keyed("sellers/:key", Seller, { wasUnnamed: true });
   const last = app({ version: 1 })
-    .keyed(() => new Seller())
+    .keyed("sellers/:key", Seller, { wasUnnamed: true })
     .service("described", () => new Described())
     .service("other", ({ described }) => (described.count(), new Described()));
   // @ts-expect-error the name is taken
@@ -546,7 +546,7 @@ class Register extends Service<{ print: (args: [line: string]) => Promise<void> 
 
 export async function inParts(): Promise<void> {
   const depots = app({ version: 1 })
-    .keyed(() => new Depot())
+    .keyed("depots/:key", Depot, { wasUnnamed: true })
     .service("register", () => new Register());
   const office = app({ version: 1 }).service("register", () => new Register());
   const system = await startSystem(

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, type Deferred, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
+import { app, type DurableEvent, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
 import { seed } from "../../lib/seed.ts";
@@ -41,7 +41,7 @@ class Crew extends Service<typeof effects> {
   } as Messages<Crew>;
   static readonly exclusive = { messages: ["locked"], maxMs: 1_000 };
   readonly journal: string[] = [];
-  readonly replies: Deferred<unknown>[] = [];
+  readonly replies: DurableEvent<unknown>[] = [];
   job: Promise<unknown> | undefined;
   operand: Promise<unknown> | undefined;
   stored: Promise<unknown> | undefined;
@@ -67,7 +67,7 @@ class Crew extends Service<typeof effects> {
     this.turn.cancel(this.operand!);
   }
   answer() {
-    const reply = this.turn.deferReply<unknown>();
+    const reply = this.turn.event<unknown>();
     this.replies.push(reply);
     return reply;
   }

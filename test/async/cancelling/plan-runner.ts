@@ -1,5 +1,5 @@
 /** A service that runs a plan (plan.ts) with durable awaits, and notes how each of them ends. */
-import { app, type Deferred, type MaceKenError, type Messages, Service } from "#maceken/index.js";
+import { app, type DurableEvent, type MaceKenError, type Messages, Service } from "#maceken/index.js";
 import type { Call, Result, Wait } from "./plan.ts";
 
 function resultOf(error: unknown): Result {
@@ -8,7 +8,7 @@ function resultOf(error: unknown): Result {
 
 export class PlanRunner extends Service {
   static readonly messages = { start: true, settle: true, cancel: true, takeLines: true } as Messages<PlanRunner>;
-  readonly events = new Map<number, Deferred<void>>();
+  readonly events = new Map<number, DurableEvent<void>>();
   /** By the IDs of the calls. 0 is the whole plan. */
   readonly calls = new Map<number, Promise<unknown>>();
   /** An error that is stored undoes no turn. */

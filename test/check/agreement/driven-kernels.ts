@@ -213,7 +213,7 @@ export class DrivenKernels extends GatedKernels {
     this.request(name, { service: "it", method: "run", args: [structuredClone(script)] }, client);
   }
 
-  /** Empty without `fair`. The services of these programs are their own owners. */
+  /** Empty if each node has one service. The services of these programs are their own owners. */
   ownerOfTimer(name: string, id: number): string {
     return this.#program.isFair === true
       ? (this.kernel(name).executor.facts.receiverOf({ kind: "timer", id }) ?? "")

@@ -25,7 +25,7 @@ test(`programs from the seeds ${first} to ${end - 1}`, { timeout: Infinity }, as
     );
 });
 
-test(`programs with \`fair\` from the seeds ${first} to ${end - 1}`, { timeout: Infinity }, async (context) => {
+test(`programs with several owners from the seeds ${first} to ${end - 1}`, { timeout: Infinity }, async (context) => {
   const tally = new Tally();
   for (let seed = first; seed < end; seed++)
     await compare(drawFairProgram(seed), seed, { mostStates: 300, kernelRuns: 5, simulations: 3 }, tally);

@@ -17,7 +17,7 @@ test("programs from the first 38 seeds", async (context) => {
   assert.ok(tally.programs >= 20 && tally.ofOtherRounds < tally.orders / 4, String(tally));
 });
 
-test("programs with `fair` from the first 6 seeds", async (context) => {
+test("programs with several owners from the first 6 seeds", async (context) => {
   const tally = new Tally();
   for (let seed = 0; seed < 6; seed++) await compare(drawFairProgram(seed), seed, effort, tally);
   context.diagnostic(String(tally));

@@ -231,7 +231,16 @@ function nodesOf({ services, isKeyed, isFair, notices }: Program): Parameters<ty
   const make = () => new actors[notices]();
   const a = app({ version: 1 }).service("it", make).outside(effects);
   if (isFair === true) return { a: a.service("other", make).service("third", make) };
-  return services.length === 1 ? { a } : { a, b: isKeyed ? app({ version: 1 }).keyed(make).outside(effects) : a };
+  return services.length === 1
+    ? { a }
+    : {
+        a,
+        b: isKeyed
+          ? app({ version: 1 })
+              .keyed("actors/:key", actors[notices] as new (key: string) => Service, { wasUnnamed: true })
+              .outside(effects)
+          : a,
+      };
 }
 
 export function worldOf(program: Program, ...properties: Property[]): WorldDefinition {

@@ -2,7 +2,7 @@
  * A keyed app that can have every kind of pending work, and writes down in each key what has happened. Uses only what version 0.2.0
  * offers. Everything that `begin` starts waits for `release`, or for effects that do not end before `world.isOpen`.
  */
-import { app, type Deferred, type Messages, type Outcome, persistent, ref, type Reply, Service } from "maceken";
+import { app, type DurableEvent, type Messages, type Outcome, persistent, ref, type Reply, Service } from "maceken";
 
 persistent(URL, { encode: String, decode: (text: string) => new URL(text) });
 
@@ -74,7 +74,7 @@ export class Account extends Service<typeof effects> {
   readonly tags = new Tags();
   readonly clerk = new Clerk(this.journal);
   readonly opened = this.turn.event();
-  readonly waiting: Deferred<string>[] = [];
+  readonly waiting: DurableEvent<string>[] = [];
   bytes: Uint8Array | undefined;
   home = new URL("https://example.org/");
   stored: Reply<string> | undefined;
@@ -149,9 +149,9 @@ export class Account extends Service<typeof effects> {
   }
 
   /** The release comes from another sender, so it may overtake this message. */
-  later(): Deferred<string> | string {
+  later(): DurableEvent<string> | string {
     if (this.isReleased) return `${this.key} at last`;
-    const deferred = this.turn.deferReply<string>();
+    const deferred = this.turn.event<string>();
     this.waiting.push(deferred);
     return deferred;
   }
@@ -236,8 +236,6 @@ export class Account extends Service<typeof effects> {
 }
 
 export const accountsApp = (version = 1) =>
-  app({ version })
-    .keyed((key) => new Account(key))
-    .outside(effects);
+  app({ version }).keyed("accounts/:key", Account, { wasUnnamed: true }).http({ exactPaths: false }).outside(effects);
 
 export default accountsApp();

@@ -1,5 +1,5 @@
 /** A service that calls other nodes and is called by them, and writes down what has happened. Uses only what version 0.1.0 offers. */
-import { app, type Deferred, type Messages, type Outcome, ref, Service } from "maceken";
+import { app, type DurableEvent, type Messages, type Outcome, ref, Service } from "maceken";
 
 export type Remote = Record<string, (...args: unknown[]) => string>;
 export const remote = (address: string) => ref<Remote>(address as `${string}/${string}`);
@@ -14,7 +14,7 @@ export class Desk extends Service {
     look: true,
   };
   readonly journal: string[] = [];
-  readonly waiting: [Deferred<string>, string][] = [];
+  readonly waiting: [DurableEvent<string>, string][] = [];
   /** By sender: the last number of `take`. */
   readonly taken = new Map<string, number>();
   isReleased = false;
@@ -29,9 +29,9 @@ export class Desk extends Service {
     this.journal.push(outcome.ok ? outcome.value : String((outcome.error as { code?: string }).code));
   }
 
-  later(text: string): Deferred<string> | string {
+  later(text: string): DurableEvent<string> | string {
     if (this.isReleased) return text;
-    const deferred = this.turn.deferReply<string>();
+    const deferred = this.turn.event<string>();
     this.waiting.push([deferred, text]);
     return deferred;
   }

@@ -18,10 +18,10 @@ test("messages under way between parts arrive once and in order, with values tha
   const alone = await site.start("data", { part: "0/2" });
   for (const [at, key] of own.entries())
     alone
-      .client(key)
+      .client("accounts")(key)
       .call(others[at % others.length]!)
       .catch(() => {});
-  await alone.client(own[0]!).add(1);
+  await alone.client("accounts")(own[0]!).add(1);
   await alone.stop();
 
   const { before } = await site.json("restore", "data", "unstarted");
@@ -41,9 +41,11 @@ test("shared objects are copied with a warning, and shared work is refused", asy
   for (const what of ["object", "event"] as const) {
     let common: object | undefined;
     const keep = script((self) => void (self.kept = common ??= what === "object" ? { count: 0 } : self.turn.event()));
-    const sharing = app({ version: 1 }).keyed(() => new Scripted());
+    const sharing = app({ version: 1 })
+      .keyed("scripteds/:key", Scripted as new (key: string) => Scripted, { wasUnnamed: true })
+      .http({ exactPaths: false });
     await using node = await startNode({ app: sharing, name: "sharing", data: site.at(what), onNote() {} });
-    for (const key of keys) await node.client(key).run(keep);
+    for (const key of keys) await node.client("scripteds")(key).run(keep);
   }
   const { stdout } = await site.folder.run("restore", "object", "--parts", "2", "--dry-run");
   assert.match(stdout, /WARNING: keys of different parts share objects \(1\)/);
@@ -94,7 +96,7 @@ test("a node grows in place, an interrupted restore does not start, and the node
   const site = new Site(t);
   const add = async (parts: number): Promise<number> => {
     await using node = await site.start("data", { parts });
-    return await node.client("bob").add(1);
+    return await node.client("accounts")("bob").add(1);
   };
   await add(1);
   await site.json("backup", "data", "backup");

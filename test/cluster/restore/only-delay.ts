@@ -51,11 +51,13 @@ class KeyedDesk extends Desk {
   }
 }
 
-export const keyedDesks = app({ version: 1 }).keyed(() => new KeyedDesk()) as unknown as ReturnType<typeof accountsApp>;
+export const keyedDesks = app({ version: 1 })
+  .keyed("keyedDesks/:key", KeyedDesk as new (key: string) => KeyedDesk, { wasUnnamed: true })
+  .http({ exactPaths: false }) as unknown as ReturnType<typeof accountsApp>;
 
-export const sleepingDesks = app({ version: 1 }).keyed(() => new KeyedDesk(), {
-  sleep: true,
-}) as unknown as typeof keyedDesks;
+export const sleepingDesks = app({ version: 1 })
+  .keyed("keyedDesks/:key", KeyedDesk as new (key: string) => KeyedDesk, { wasUnnamed: true, sleep: true })
+  .http({ exactPaths: false }) as unknown as typeof keyedDesks;
 
 type Look = ReturnType<Desk["look"]>;
 
@@ -101,7 +103,9 @@ export async function assertOnlyDelay(t: TestContext, site: Site, plan: Plan): P
   let peer = await startPeer(other, own);
   t.after(() => peer.stop());
   const inAll = <T>(method: string, args: (key: string) => unknown[] = () => [], some = keys): Promise<T[]> =>
-    Promise.all(some.map((key) => (node.client(key, { idempotencyKey: randomUUID() }) as any)[method](...args(key))));
+    Promise.all(
+      some.map((key) => (node.client("accounts", { idempotencyKey: randomUUID() })(key) as any)[method](...args(key))),
+    );
   const lookAtPeer = (): Promise<Look> => peer.call("look") as Promise<Look>;
   const sent = new Map(keys.map((key) => [key, 0]));
   const post = (some = keys) => inAll("post", (key) => [[desk], key, sent.set(key, sent.get(key)! + 1).get(key)], some);

@@ -84,11 +84,14 @@ export class Site {
 }
 
 export const lookAtAll = (node: Accounts) =>
-  Promise.all(keys.map((key) => node.client(key, { idempotencyKey: randomUUID() }).look()));
+  Promise.all(keys.map((key) => node.client("accounts", { idempotencyKey: randomUUID() })(key).look()));
 
 /** Each key sends numbered messages to the next one, without end. */
 export async function beginChains(node: Accounts): Promise<void> {
-  for (const key of keys) await node.client(key, { idempotencyKey: `chain ${key}` }).chain(nextKey(key));
+  for (const key of keys)
+    await node
+      .client("accounts", { idempotencyKey: `chain ${key}` })(key)
+      .chain(nextKey(key));
   await demandChains(node);
 }
 
@@ -105,7 +108,7 @@ export async function demandChains(node: Accounts): Promise<void> {
 
 /** Requests with keys. The long answers are more than a node keeps in memory. */
 function askWithKeys(node: Accounts) {
-  const ask = (key: string, what: string) => node.client(key, { idempotencyKey: `${what} ${key}` });
+  const ask = (key: string, what: string) => node.client("accounts", { idempotencyKey: `${what} ${key}` })(key);
   return Promise.all(keys.map(async (key) => [await ask(key, "add").add(5), await ask(key, "long").long(800_000)]));
 }
 
@@ -120,10 +123,10 @@ export async function beginAll(node: Accounts): Promise<Begun> {
   const answers = await askWithKeys(node);
   for (const key of keys) {
     node
-      .client(key, { idempotencyKey: `slow ${key}` })
+      .client("accounts", { idempotencyKey: `slow ${key}` })(key)
       .slow()
       .catch(() => {});
-    await node.client(key).begin(nextKey(key));
+    await node.client("accounts")(key).begin(nextKey(key));
   }
   const { state } = nodeInternals(node).kernel.view;
   await until("held calls and effects", () => state.dead.size === keys.length && world.effects.length === keys.length);
@@ -137,9 +140,16 @@ export async function finish(site: Site, place: string, parts: number, begun: Be
   site.notes = [];
   const node = await site.start(place, { parts }, accountsApp(2));
   const named = place.includes("://") ? ["accounts", "--log", place] : [place];
-  const slow = keys.map((key) => node.client(key, { idempotencyKey: `slow ${key}` }).slow());
+  const slow = keys.map((key) =>
+    node
+      .client("accounts", { idempotencyKey: `slow ${key}` })(key)
+      .slow(),
+  );
   assert.deepEqual(await askWithKeys(node), begun.answers);
-  for (const key of keys) await node.client(key, { idempotencyKey: `release ${key}` }).release();
+  for (const key of keys)
+    await node
+      .client("accounts", { idempotencyKey: `release ${key}` })(key)
+      .release();
   await site.folder.run("dead", "retry", ...named, "--all");
   // The restore has kept the calls to this peer, which never comes.
   await site.json("peers", "forget", ...named, "absent");

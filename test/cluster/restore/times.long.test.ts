@@ -14,7 +14,7 @@ const sums = "[...new Set([...services.values()].map((account) => account.#sum))
 
 /** Adds 1 to each key, and returns a time after that and before any later turn. */
 async function addToAll(node: Accounts): Promise<string> {
-  for (const key of keys) await node.client(key).add(1);
+  for (const key of keys) await node.client("accounts")(key).add(1);
   await delay(50);
   const at = new Date().toISOString();
   await delay(50);

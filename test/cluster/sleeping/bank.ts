@@ -1,5 +1,15 @@
 /** A bank whose accounts sleep with timers, lists and calls of every kind. It runs in the test's process, and as a program of its own. */
-import { app, type Deferred, list, type Messages, type Outcome, persistent, ref, type Reply, Service } from "maceken";
+import {
+  app,
+  type DurableEvent,
+  list,
+  type Messages,
+  type Outcome,
+  persistent,
+  ref,
+  type Reply,
+  Service,
+} from "maceken";
 
 persistent(URLSearchParams, { encode: String, decode: (text) => new URLSearchParams(text) });
 
@@ -51,7 +61,7 @@ export class Account extends Service {
   readonly id: string;
   readonly signature = new Signature(Uint8Array.of(1, 2, 3));
   readonly answers: string[] = [];
-  readonly waiting: Deferred<string>[] = [];
+  readonly waiting: DurableEvent<string>[] = [];
   state: "new" | "reminded" = "new";
   balance = openingBalance;
   reminders = 0;
@@ -107,8 +117,8 @@ export class Account extends Service {
     return await released;
   }
 
-  deferred(): Deferred<string> {
-    const deferred = this.turn.deferReply<string>();
+  deferred(): DurableEvent<string> {
+    const deferred = this.turn.event<string>();
     this.waiting.push(deferred);
     return deferred;
   }

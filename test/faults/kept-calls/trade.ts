@@ -2,7 +2,7 @@
  * The program of both nodes in the tests of calls that outlast a restore: an order waits for a parcel at the other node. Each call has a
  * token that no other call has, also after a restore. It imports only `maceken`, so that older releases can run it.
  */
-import { app, type Deferred, finalCall, type Messages, peerKeys, type Reply, Service } from "maceken";
+import { app, type DurableEvent, finalCall, type Messages, peerKeys, type Reply, Service } from "maceken";
 
 /** The ways in which a callee can owe an answer. */
 export const ways = ["awaits", "defers", "forwards", "guarded", "final"] as const;
@@ -60,7 +60,7 @@ export class Parcel extends Service {
   };
   readonly tokens: string[] = [];
   readonly arrival = this.turn.event<void>();
-  readonly deferred: [string, Deferred<string>][] = [];
+  readonly deferred: [string, DurableEvent<string>][] = [];
   hasArrived = false;
 
   constructor(_id: string) {
@@ -74,9 +74,9 @@ export class Parcel extends Service {
     return token;
   }
 
-  defers(token: string, afterMs: number): Deferred<string> {
+  defers(token: string, afterMs: number): DurableEvent<string> {
     this.tokens.push(token);
-    const deferred = this.turn.deferReply<string>();
+    const deferred = this.turn.event<string>();
     this.deferred.push([token, deferred]);
     if (afterMs > 0) this.turn.schedule(this.deliver, afterMs);
     return deferred;

@@ -146,7 +146,7 @@ for (const sleep of [false, true])
           () => item("1").run((box) => box.background(() => box.count++)),
           () => item("1").read((box) => box.background(() => {})),
           () => item("1").run(() => ref(Item, "a", "2").add(1)),
-          () => item("1").run((box) => box.now.deferReply()),
+          () => item("1").run((box) => box.now.event()),
           () => item("1", "b").make(),
         ];
         return [rejected.map(rejectionOf), new Set(refused.map(codeOf))];

@@ -65,7 +65,7 @@ for (const sleep of [false, true])
 
     test("a deferred reply gets only the answer of the call that has succeeded", async () => {
       await using boxes = await startBoxes({ sleep });
-      const defer = numberOf((box) => (box.seen[0] = box.now.deferReply()));
+      const defer = numberOf((box) => (box.seen[0] = box.now.event()));
       await boxes.items("2").run((box) => box.now.when(ref(Item, "a", "1").run(defer), box.runOutcome));
       await boxes.system.advance(100);
       await boxes.org.run(() => {

@@ -93,7 +93,7 @@ export class Order extends Service<typeof effects> {
     return ref(Invoice, this.id).charge(1);
   }
   defer() {
-    const reply = this.turn.deferReply<string>();
+    const reply = this.turn.event<string>();
     this.turn.schedule(this.settle, 1, reply);
     return reply;
   }

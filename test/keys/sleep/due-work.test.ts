@@ -49,8 +49,8 @@ const diskError = (): MaceKenError => new MaceKenError("MK_LOG_READ_FAILED", "th
 const sentBy = (node: KernelOnFiles): string => node.tries.map(({ args }) => args[0]).join(" ");
 
 /** The keys a and b sleep, each with a timer or with an effect that is paused. */
-function start(method: "set" | "send", fair = false): KernelOnFiles {
-  const jobs = app({ version: 1, fair })
+function start(method: "set" | "send"): KernelOnFiles {
+  const jobs = app({ version: 1 })
     .service("bell", () => new Bell())
     .keyed("jobs/:id", Job)
     .outside(effects);
@@ -63,25 +63,24 @@ function start(method: "set" | "send", fair = false): KernelOnFiles {
 }
 
 for (const read of ["get", "scan"] as const) {
-  for (const fair of [false, true])
-    test(`timers wait while each ${read} fails, ${fair ? "with" : "without"} \`fair\``, (t) => {
-      const node = start("set", fair);
-      const { mock } = t.mock.method(node.files.reader, read, () => {
-        throw diskError();
-      });
-      node.restart();
-      node.call("bell.set");
-      node.pass(5_000);
-      assert.equal(node.call("bell.rung"), "awake");
-      const { executed } = node.kernel;
-      mock.resetCalls();
-      node.pass(10 * probeMs);
-      assert.deepEqual([mock.callCount(), node.kernel.executed], [10, executed]);
-      assert.equal(node.notes.filter(({ level }) => level === "error").length, 1);
-      mock.restore();
-      node.pass(probeMs);
-      assert.equal(node.call("bell.rung"), "awake a b");
+  test(`timers wait while each ${read} fails`, (t) => {
+    const node = start("set");
+    const { mock } = t.mock.method(node.files.reader, read, () => {
+      throw diskError();
     });
+    node.restart();
+    node.call("bell.set");
+    node.pass(5_000);
+    assert.equal(node.call("bell.rung"), "awake");
+    const { executed } = node.kernel;
+    mock.resetCalls();
+    node.pass(10 * probeMs);
+    assert.deepEqual([mock.callCount(), node.kernel.executed], [10, executed]);
+    assert.equal(node.notes.filter(({ level }) => level === "error").length, 1);
+    mock.restore();
+    node.pass(probeMs);
+    assert.equal(node.call("bell.rung"), "awake a b");
+  });
 
   test(`effects wait while each ${read} fails`, (t) => {
     const node = start("send");

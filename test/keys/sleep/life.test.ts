@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import {
   app,
-  type Deferred,
+  type DurableEvent,
   type MaceKenError,
   type Messages,
   type Outcome,
@@ -62,7 +62,7 @@ class Thing extends Service {
   seen: unknown[] = [];
   data: Record<string, any> = {};
   timer: Timer | undefined;
-  waiting: Deferred<string> | undefined;
+  waiting: DurableEvent<string> | undefined;
   reply: Reply<string> | undefined;
   uses: { count: number } = volatile(() => ({ count: 0 }));
 
@@ -149,7 +149,7 @@ class Thing extends Service {
     return await event;
   }
   defer() {
-    this.waiting = this.turn.deferReply<string>();
+    this.waiting = this.turn.event<string>();
     return this.waiting;
   }
   forward() {

@@ -1,5 +1,5 @@
 /** For the tests of operators' commands: orders that can sleep with every kind of waiting work, and notes of `keyed(make)`. */
-import { app, type Deferred, list, type Messages, ref, Service } from "maceken";
+import { app, type DurableEvent, list, type Messages, ref, Service } from "maceken";
 
 /** Sleeping keys cannot share a buffer. */
 const tariff = new ArrayBuffer(8);
@@ -104,10 +104,10 @@ export class Order extends Service {
 
 export class Gate extends Service {
   static readonly messages: Messages<Gate> = { hold: true, fill: true };
-  readonly held: Deferred<void>[] = [];
+  readonly held: DurableEvent<void>[] = [];
 
   hold() {
-    const held = this.turn.deferReply<void>();
+    const held = this.turn.event<void>();
     this.held.push(held);
     return held;
   }
@@ -130,7 +130,8 @@ export function shopOfVersion(version: number) {
   return app({ version })
     .service("gate", () => new Gate())
     .keyed("orders/:id", Order)
-    .keyed(() => new Note(), { sleep: true });
+    .keyed("notes/:key", Note as new (key: string) => Note, { wasUnnamed: true, sleep: true })
+    .http({ exactPaths: false });
 }
 
 export default shopOfVersion(1);

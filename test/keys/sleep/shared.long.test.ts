@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, type Deferred, type Messages, partOf, ref, Service, startNode } from "maceken";
+import { app, type DurableEvent, type Messages, partOf, ref, Service, startNode } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
 import { until } from "../../lib/until.ts";
 import { keys, Site } from "../../cluster/restore/restoring.ts";
@@ -23,13 +23,13 @@ let tariff: Tariff;
 class Gate extends Service {
   static readonly messages: Messages<Gate> = { pass: true, open: true };
   readonly tariff = new Tariff();
-  readonly waiting: Deferred<void>[] = [];
+  readonly waiting: DurableEvent<void>[] = [];
 
   born(): void {
     tariff = this.tariff;
   }
-  pass(): Deferred<void> {
-    const passed = this.turn.deferReply<void>();
+  pass(): DurableEvent<void> {
+    const passed = this.turn.event<void>();
     this.waiting.push(passed);
     return passed;
   }

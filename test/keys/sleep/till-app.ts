@@ -12,4 +12,6 @@ class Till extends Service {
   }
 }
 
-export default app({ version: 1 }).keyed(() => new Till());
+export default app({ version: 1 })
+  .keyed("tills/:key", Till as new (key: string) => Till, { wasUnnamed: true })
+  .http({ exactPaths: false });

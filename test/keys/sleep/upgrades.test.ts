@@ -160,7 +160,7 @@ describe("Classes and kinds", () => {
     order: "state = State.open;",
   });
   const declaring = (declares: string, version = 2): Version => ({ declares, version });
-  const unnamed = `.keyed(() => new Order("x"), { sleep: true })`;
+  const unnamed = `.keyed("others/:id", Order, { wasUnnamed: true })`;
   compare([
     ["a class is gone", /MK_CLASS_MISSING/, item(""), "item;"],
     [

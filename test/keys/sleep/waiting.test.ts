@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import {
   app,
-  type Deferred,
+  type DurableEvent,
   effect,
   finalCall,
   list,
@@ -89,7 +89,7 @@ class Actor extends Service<typeof effects> {
   ];
   readonly id: string;
   readonly log: unknown[] = [];
-  readonly waiting: Deferred<string>[] = [];
+  readonly waiting: DurableEvent<string>[] = [];
   ticks = 0;
 
   constructor(id: string) {

@@ -61,7 +61,9 @@ test("a row may name a service of another node, and any key", () => {
     args: [at],
   }));
   world.perform = (_, [, sent]) => ((sent as string[]).length > 0 ? undefined : { ok: true, value: rows });
-  const keyed = app({ version: 1 }).keyed(() => new Recorder()) as unknown as AppDefinition;
+  const keyed = app({ version: 1 }).keyed("recorders/:key", Recorder as new (key: string) => Recorder, {
+    wasUnnamed: true,
+  }) as unknown as AppDefinition;
   const { kernel } = world.add("b", { app: keyed, dials: [] });
   world.add("a", { app: ledgerApp, dials: ["b"] });
   assert.ok(world.run(30_000));

@@ -5,7 +5,7 @@
  *
  * It speaks to the nodes as the origin of requests, without the way over the overlay: that is many turns, and other tests take it.
  */
-import { ref, Service, type Deferred, type Messages, type Outcome } from "maceken";
+import { ref, Service, type DurableEvent, type Messages, type Outcome } from "maceken";
 import type { PartitionApi, Request } from "#maceken/library/dht/partition.js";
 
 const valueOf = (version: number): number | undefined => (version % 2 === 0 ? undefined : version);
@@ -18,8 +18,8 @@ export class Witness extends Service {
   wrong: string | null = null;
 
   /** Of several nodes, all are asked the same: who is not answered asks again. */
-  write(nodes: string): Deferred<void> {
-    const answer = this.turn.deferReply<void>();
+  write(nodes: string): DurableEvent<void> {
+    const answer = this.turn.event<void>();
     const version = ++this.#begun;
     const value = valueOf(version);
     const request: Request = {
@@ -37,7 +37,7 @@ export class Witness extends Service {
 
   #onWritten(
     outcome: Outcome<unknown>,
-    open: { readonly answer: Deferred<void>; readonly version: number; isOver: boolean },
+    open: { readonly answer: DurableEvent<void>; readonly version: number; isOver: boolean },
   ) {
     if (!outcome.ok) this.wrong = `write ${open.version}: ${outcome.error.message}`;
     if (open.isOver) return;
@@ -46,14 +46,14 @@ export class Witness extends Service {
     open.answer.resolve(undefined);
   }
 
-  read(node: string): Deferred<void> {
-    const answer = this.turn.deferReply<void>();
+  read(node: string): DurableEvent<void> {
+    const answer = this.turn.event<void>();
     const request: Request = { kind: "get", key: "k", origin: "reader", number: 0, oldest: 0 };
     this.turn.when(ref<PartitionApi>(`${node}/dht`).serve(request), this.#onRead, this.#seen, answer);
     return answer;
   }
 
-  #onRead(outcome: Outcome<unknown>, from: number, answer: Deferred<void>) {
+  #onRead(outcome: Outcome<unknown>, from: number, answer: DurableEvent<void>) {
     let version = from;
     while (version <= this.#begun && valueOf(version) !== outcome.value) version++;
     if (!outcome.ok) this.wrong = `read: ${outcome.error.message}`;

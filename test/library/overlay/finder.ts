@@ -1,5 +1,5 @@
 /** A service above an overlay that asks it who is responsible for a key, for clients of a world, and keeps what upcalls tell it. */
-import { Service, type Messages, type Outcome, type Reply, type Deferred } from "maceken";
+import { Service, type Messages, type Outcome, type Reply, type DurableEvent } from "maceken";
 import type { Delivery, Found, Key, Overlay, OverlayUser, Place } from "maceken/services";
 
 export interface Answer {
@@ -19,13 +19,13 @@ export class Finder extends Service implements OverlayUser {
     overlay.register("finder", this);
   }
 
-  find(key: Key): Deferred<Answer> {
-    const answer = this.turn.deferReply<Answer>();
+  find(key: Key): DurableEvent<Answer> {
+    const answer = this.turn.event<Answer>();
     this.turn.when(this.overlay.lookup(key) as Reply<Found>, this.#onFound, answer);
     return answer;
   }
 
-  #onFound(outcome: Outcome<Found>, answer: Deferred<Answer>) {
+  #onFound(outcome: Outcome<Found>, answer: DurableEvent<Answer>) {
     if (outcome.ok) answer.resolve({ owner: outcome.value.owner.ref.address.split("/")[0]!, hops: outcome.value.hops });
     else answer.reject(outcome.error);
   }

@@ -1,5 +1,5 @@
 /** A service above transactions: accounts that money is moved between, on one node or several. What is prepared is reserved, or locked. */
-import { ref, Rejection, Service, type Deferred, type Messages, type Outcome } from "maceken";
+import { ref, Rejection, Service, type DurableEvent, type Messages, type Outcome } from "maceken";
 import type { Transactions, TransactionUser } from "maceken/services";
 
 /** `node/account`, and what is added to it. */
@@ -24,8 +24,8 @@ export class Accounts extends Service implements TransactionUser {
   }
 
   /** "moved", or why not. */
-  move(changes: readonly Change[]): Deferred<string> {
-    const answer = this.turn.deferReply<string>();
+  move(changes: readonly Change[]): DurableEvent<string> {
+    const answer = this.turn.event<string>();
     const parts = changes.map(([account, cents]) => {
       const [node, name] = account.split("/") as [string, string];
       return { node, user: "accounts", request: [name, cents] };
@@ -34,7 +34,7 @@ export class Accounts extends Service implements TransactionUser {
     return answer;
   }
 
-  #onMoved(outcome: Outcome<readonly unknown[]>, answer: Deferred<string>) {
+  #onMoved(outcome: Outcome<readonly unknown[]>, answer: DurableEvent<string>) {
     answer.resolve(
       outcome.ok
         ? "moved"

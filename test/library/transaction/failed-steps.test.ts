@@ -188,7 +188,7 @@ const shop = app({ version: 1 })
   .service("shop", ({ sagas }) => new Shop(sagas))
   .service("bank", () => new Bank());
 const bank = app({ version: 1 }).service("bank", () => new Bank());
-const banks = app({ version: 1 }).keyed(() => new Bank());
+const banks = app({ version: 1 }).keyed("banks/:key", Bank as new (key: string) => Bank, { wasUnnamed: true });
 
 const places = {
   "on another node": { to: "bank/bank" },

@@ -63,7 +63,7 @@ export function journeyWorld({
     view.service<Scripted<Provider>>(`${node}/provider`)!.kept.booked.has(order);
   const provider = () => new Scripted<Provider>({ booked: new Set(), isMoody, wrong: 0 });
   const travel = script(({ kept: sagas, turn, onOutcome }, order) => {
-    const answer = turn.deferReply();
+    const answer = turn.event();
     turn.when(sagas.run(stagesOf(order, route, forgotten)), onOutcome, onEnd, answer);
     return answer;
   });

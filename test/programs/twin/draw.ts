@@ -95,7 +95,6 @@ class Drawing {
     return {
       seed: this.#seed,
       ...(this.#isUndivided && { isUndivided: true }),
-      ...(random.chance(40) && { fair: true }),
       ...(random.chance(15) && { bornLabel: "x" }),
       watched: this.#some(0, 2, () => this.#message("read")),
       history: [

@@ -148,7 +148,6 @@ export interface Program {
   readonly seed: number;
   /** The app has `parts: false`: keys call the keys of other owners and read global lists, and the items' unique list is global. */
   readonly isUndivided?: true;
-  readonly fair?: true;
   /** The unique value that `born()` gives each task. */
   readonly bornLabel?: string;
   /** The live queries. */

@@ -1,7 +1,7 @@
 /** The app of the twins: services that give the interpreter the real `direct`, lists, timers and effects. */
 import {
   app,
-  type Deferred,
+  type DurableEvent,
   direct,
   effect,
   list,
@@ -94,7 +94,7 @@ class Member extends Service<typeof effects> {
   asked: { resolve(result: Result): void }[] = [];
   timer: Timer | undefined;
   alarm: { readonly tick: number; readonly timer: Timer; readonly periodMs: number } | undefined;
-  job: { readonly promise: Promise<void>; readonly event: Deferred<void> | undefined } | undefined;
+  job: { readonly promise: Promise<void>; readonly event: DurableEvent<void> | undefined } | undefined;
 
   constructor(path: string) {
     super();
@@ -141,7 +141,7 @@ class Member extends Service<typeof effects> {
   ask(call: Call): unknown {
     const result = this.call(call);
     if (this.data.isGone) return result;
-    const reply = this.turn.deferReply<Result>();
+    const reply = this.turn.event<Result>();
     this.asked.push(reply);
     return reply;
   }
@@ -167,7 +167,7 @@ class Member extends Service<typeof effects> {
     this.alarm = undefined;
   }
 
-  async runJob(kind: string, event: Deferred<void> | undefined): Promise<void> {
+  async runJob(kind: string, event: DurableEvent<void> | undefined): Promise<void> {
     try {
       if (kind === "sleep") await this.turn.sleep("1 d");
       else if (kind === "effect") await this.turn.outside("paused");
@@ -472,7 +472,7 @@ function globalList(...groups: number[]) {
 
 /** The classes get the lists of this version, so all processes must change their version together. */
 export function shopOf(version: number, program: Program, sleep: boolean) {
-  const { isUndivided, fair = false } = program;
+  const { isUndivided } = program;
   itemClass = JSON.stringify(program).includes("restless") ? RestlessItem : Item;
   taskClass = itemClass === Item ? Task : RestlessTask;
   Item.lists = {
@@ -482,7 +482,7 @@ export function shopOf(version: number, program: Program, sleep: boolean) {
     all: globalList(0, 1),
   };
   Task.lists = listsOf(version, false);
-  return app({ version, fair, ...(isUndivided && { parts: false }) })
+  return app({ version, ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })
     .keyed("orgs/:org/items/:id", itemClass, { sleep, needsOwner: false })

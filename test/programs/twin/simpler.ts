@@ -6,7 +6,7 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   const { history, watched } = program;
   for (const simpler of shorter(history)) yield { ...program, history: simpler };
   for (const simpler of shorter(watched)) yield { ...program, watched: simpler };
-  for (const name of ["fair", "bornLabel"]) if (name in program) yield without(program, name);
+  if ("bornLabel" in program) yield without(program, "bornLabel");
   for (const [index, event] of history.entries())
     for (const simpler of simplerSteps(event)) yield { ...program, history: history.with(index, simpler) };
   for (const [index, query] of watched.entries())

@@ -242,7 +242,7 @@ class DatabaseLogs implements ReplicatedLogs {
     const newest = this.#deployed.get(node) ?? app.version;
     // Whoever starts a process may not know of the newest version.
     const isOld = !this.#isHealed && newest > app.version && this.#world.timeline.choices.choose(4, "version") === 0;
-    return new AppDefinition({ ...app, version: isOld ? newest - 1 : newest }, app.factories, app.effects, app.perKey);
+    return new AppDefinition({ ...app, version: isOld ? newest - 1 : newest }, app.factories, app.effects);
   }
 
   open(process: SimulatedProcess): ReplicatedLog {
