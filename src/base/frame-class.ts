@@ -49,7 +49,7 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
-  /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses.  */
+  /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses. */
   readonly flow?: readonly [flow: string, hints: string];
   /** The sites as earlier releases may have stored them, for which the spelling of keys counted. */
   readonly former?: readonly AwaitSite[];
@@ -71,7 +71,7 @@ export interface FunctionFlow {
   /** The other async methods of its class, and those of them that have the same text. */
   readonly siblings: readonly string[];
   readonly twins: readonly string[];
-  /** Absent in what a release before 0.7.0 has stored.  */
+  /** Absent in what a release before 0.7.0 has stored. */
   readonly actions?: FlowActions;
 }
 

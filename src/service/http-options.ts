@@ -36,7 +36,7 @@ export interface AskedMessage<Native = any> {
   readonly service: string;
   /** The key of a keyed service. For a kind it is the first parameter of the path, so one check covers an owner and all keys below it. */
   readonly key?: string;
-  /** The kind of the key, such as "tickets". Undefined for named services . */
+  /** The kind of the key, such as "tickets". Undefined for named services. */
   readonly kind?: string;
   /** The decoded parameters of the kind's path, such as `{ org: "acme", id: "17" }`. */
   readonly params?: Readonly<Record<string, string>>;

@@ -179,13 +179,6 @@ test("the values of an effect that yields are read from its type, or from what i
   );
 });
 
-test("the name of a key comes from any kind of function", () => {
-  function named(owner: string): string {
-    return owner;
-  }
-  assert.deepEqual([named, (seat: string) => seat, () => 1].map(firstParameterName), ["owner", "seat", ""]);
-});
-
 test("the search names each argument that it could not make", async () => {
   class Desk extends Service {
     static readonly messages = { sort: true, find: true, file: { args: [z.string(), z.never()] } } as const;

@@ -27,7 +27,7 @@ export interface TimerChange {
   readonly delay: number | undefined;
   /** Of timers that are due together, the one with the lowest rank fires first. */
   readonly rank: number;
-  /** The index of the first timer that has the same owner.  */
+  /** The index of the first timer that has the same owner. */
   readonly owner: number;
 }
 
@@ -222,7 +222,7 @@ function tighten(bounds: number[], size: number): void {
     }
 }
 
-/** Describes how a turn at the time `now` has changed the timers that had these ids.  */
+/** Describes how a turn at the time `now` has changed the timers that had these ids. */
 export function timerChanges(
   before: readonly number[],
   timers: readonly TimerState[],

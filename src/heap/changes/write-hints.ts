@@ -1,6 +1,6 @@
 /**
  * The *hints* with which compiled code tells the write barrier the name of a property or method, as in
- * `$w(o,"~.total").total += 1`.  A hint has a prefix by which it can be removed
+ * `$w(o,"~.total").total += 1`. A hint has a prefix by which it can be removed
  * from a function's text, even after minifying, because stored hashes of such texts must not change.
  */
 

@@ -12,7 +12,7 @@ export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
 export interface ModuleLoad {
   /** A hash of the module's text. */
   readonly hash: string;
-  /** It does not import maceken, or it is a bundle that may contain such modules.  */
+  /** It does not import maceken, or it is a bundle that may contain such modules. */
   readonly isHelper?: true;
   /** Whether a development server runs the module. */
   readonly isServed?: true;

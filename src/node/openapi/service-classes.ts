@@ -10,7 +10,7 @@ import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { newIncarnation } from "../process/random-name.ts";
 
-/** By the names of the services.  Kinds are not here: the app has their classes. */
+/** By the names of the services. Kinds are not here: the app has their classes. */
 export type ServiceClasses = ReadonlyMap<string, ServiceClass>;
 
 export function classesOf(services: Iterable<readonly [string, object]>): ServiceClasses {

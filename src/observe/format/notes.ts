@@ -1,5 +1,5 @@
 /**
- * The logger. Prints notes (log messages), one line each: `12:34:56.789 warn  MK_… service: message key=value`, or as JSON lines. It
+ * The logger. Prints notes (log messages), one line each: `12:34:56.789 warn MK_… service: message key=value`, or as JSON lines. It
  * never waits: if the reader is slow or gone, notes are dropped, but turns go on. Notes do not wait until
  * their turn is durable, and nothing depends on them.
  */

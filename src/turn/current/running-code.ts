@@ -10,7 +10,7 @@ export class RunningCode {
   hook: string | undefined;
   /** Names the guard, selector or list function that runs now. Such code may depend on nothing but its service. */
   pureCode: string | undefined;
-  /** The service for which the turn runs, also if it calls methods of others directly.  */
+  /** The service for which the turn runs, also if it calls methods of others directly. */
   runsFor: string | undefined;
   /** The service that has last read `this.turn`. */
   lastFacadeService: object | undefined;

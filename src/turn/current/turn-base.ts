@@ -23,7 +23,7 @@ export interface TurnBase {
   newReply(node: string, what: string): ReplyState;
   /** Adds a call, timer or effect that the turn starts to the turn's trace. */
   traced<T extends { trace?: string }>(begun: T): T;
-  /** The owner for which a message of the node to itself counts.  */
+  /** The owner for which a message of the node to itself counts. */
   sendingOwner(receiver: string | undefined): string;
   knownName(service: object): string | undefined;
   serviceName(service: object): string;
