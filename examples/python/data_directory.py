@@ -5,9 +5,9 @@ import zlib
 
 from values import Reader
 
-RECORD_FORMAT = 2
-# Appended text, kinds of keys, work that sleeps, histories, and kept calls. Format 3 is that of a part, which is not a whole node.
-LATER_FORMATS = (4, 5, 6, 7, 8)
+# The older formats of manifests and records are read like the newest.
+MANIFEST_FORMAT = 2
+RECORD_FORMAT = 8
 KNOWN_FLAGS = 511
 
 
@@ -16,20 +16,20 @@ def number(data):
 
 
 def demand_format(what, found, known):
-    """Another format must be refused: it would be misread without any error."""
-    if found != known:
-        raise ValueError(f"{what} has format {found}, and this program reads only format {known}")
+    """A newer format must be refused: it would be misread without any error."""
+    if found > known:
+        raise ValueError(f"{what} has format {found}, and this program reads only up to format {known}")
 
 
 def read(directory):
     """Returns the chunks of the snapshot, and the records that follow it."""
     with open(f"{directory}/maceken.manifest") as file:
         manifest = file.read()
-    demand_format("the directory", int(re.search(r"^format (\d+)$", manifest, re.M)[1]), 1)
+    demand_format("the directory", int(re.search(r"^format (\d+)$", manifest, re.M)[1]), MANIFEST_FORMAT)
     salt = int(re.search(r"^salt (\d+)$", manifest, re.M)[1])
     pieces = snapshot(directory, salt)
-    if pieces and (found := Reader(pieces[1]).uint()) not in LATER_FORMATS:
-        demand_format("the state in the snapshot", found, RECORD_FORMAT)
+    if pieces:
+        demand_format("the state in the snapshot", Reader(pieces[1]).uint(), RECORD_FORMAT)
     first = (number(pieces[0][6:12]), number(pieces[0][12:16])) if pieces else (1, 0)
     return [Reader(chunk) for chunk in pieces[1:]], records(directory, salt, *first)
 
@@ -58,8 +58,8 @@ def checked_record(data):
     """Returns a reader for the record, unless it is of another format."""
     head = Reader(data[4 + number(data[:4]) :])
     flags = head.uint()
-    if flags & 32 and (found := head.uint()) not in LATER_FORMATS:
-        demand_format("a record", found, RECORD_FORMAT)
+    if flags & 32:
+        demand_format("a record", head.uint(), RECORD_FORMAT)
     if flags & ~KNOWN_FLAGS:
         raise ValueError(f"a record has the flags {flags}, of a newer format")
     return Reader(data)

@@ -140,13 +140,6 @@ class Disposal implements Waiter {
   }
 }
 
-/** Returns a waiter that rejects `result` when its own promise settles. It consists of classes that every release can load. */
-export function rejectingWaiter(result: DurablePromise, error: Error): Waiter {
-  const scope = new UsingScope();
-  scope.e = error;
-  return new Disposal(scope, result);
-}
-
 registerClass(UsingScope, "maceken#UsingScope");
 registerClass(Disposal, "maceken#Disposal");
 

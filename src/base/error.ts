@@ -60,7 +60,13 @@ export class MaceKenError extends Error {
   }
 }
 
-recogniseCopies(MaceKenError, "MaceKenError", "code");
+recogniseCopies(MaceKenError, "MaceKenError");
+
+/** Refuses a process of a release that this one does not talk to. The message says it all, because that process may show nothing else. */
+export function releaseTooOld(who: string, consequence: string, remedy?: string): MaceKenError {
+  const message = `${who} runs a release of MaceKen before 0.9.0: ${consequence}`;
+  return new MaceKenError("MK_RELEASE_TOO_OLD", message, remedy === undefined ? {} : { remedy });
+}
 
 /**
  * Describes anything that was thrown. Programs throw all kinds of values, and an error that came over the network may

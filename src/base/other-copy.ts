@@ -5,7 +5,7 @@
  * folders of the copies.
  */
 
-/** The global key under which each copy in this process registers its folder. Version 0.1.0 does not register. */
+/** The global key under which each copy in this process registers its folder. */
 const copies = Symbol.for("maceken.copies");
 type Noted = { [copies]?: string[] };
 
@@ -38,25 +38,6 @@ export function isOfAnotherCopy(object: unknown, ours: { readonly name: string }
   return false;
 }
 
-/**
- * Registers the copy that an error comes from, by reading its stack, because version 0.1.0 does not register itself.
- */
-export function noteCopyOf(error: unknown): void {
-  const stack = String((error as Partial<Error> | null)?.stack ?? "");
-  const [, file] = /\(?((?:file:\/\/)?[^\s()]*\/dist\/bundle\/[^\s()]*)/.exec(stack.replaceAll("\\", "/")) ?? [];
-  const folder = file === undefined ? undefined : folderOf(file);
-  if (folder !== undefined && (globalThis as Noted)[copies]?.includes(folder) !== true) note(folder);
-}
-
-/** Registers the copy that an object belongs to. `use` has to throw an error of that copy. */
-export function noteCopyBy(use: () => unknown): void {
-  try {
-    use();
-  } catch (error) {
-    noteCopyOf(error);
-  }
-}
-
 /** Whether there are several copies in this process, as far as is known. */
 export function hasOtherCopies(): boolean {
   return new Set((globalThis as Noted)[copies]).size > 1;
@@ -84,29 +65,14 @@ const ordinaryHasInstance = Function.prototype[Symbol.hasInstance];
 /** A property of errors that names their class. */
 const brand = Symbol.for("maceken.class");
 
-/**
- * Lets `instanceof` recognise the errors of other copies. Errors of versions before 0.3.0 have no brand, so they are
- * recognised by their own `property` and by a getter that returns `name`.
- */
-export function recogniseCopies(type: { readonly prototype: object }, name: string, property: string): void {
+/** Lets `instanceof` recognise the errors of other copies. */
+export function recogniseCopies(type: { readonly prototype: object }, name: string): void {
   Object.defineProperty(type.prototype, brand, { value: name });
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
       if (ordinaryHasInstance.call(this as never, value)) return true;
       if (this !== type || typeof value !== "object" || value === null) return false;
-      const branded = (value as { [brand]?: unknown })[brand];
-      return branded === undefined ? isUnbranded(value, name, property) : branded === name;
+      return (value as { [brand]?: unknown })[brand] === name;
     },
   });
-}
-
-function isUnbranded(value: object, name: string, property: string): boolean {
-  if (!(value instanceof Error) || !Object.hasOwn(value, property)) return false;
-  let at = Object.getPrototypeOf(value) as object | null;
-  for (let i = 0; i < maxPrototypeDepth && at !== null; i++) {
-    const getter = Object.getOwnPropertyDescriptor(at, "name")?.get;
-    if (getter !== undefined) return value.name === name;
-    at = Object.getPrototypeOf(at) as object | null;
-  }
-  return false;
 }

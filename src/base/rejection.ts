@@ -38,7 +38,7 @@ export class Rejection<const D = unknown> extends Error {
 // `override`.
 export interface Rejection<D = unknown> extends Partial<Record<"code", any>> {}
 
-recogniseCopies(Rejection, "Rejection", "details");
+recogniseCopies(Rejection, "Rejection");
 
 /** Returns the code in the details of a Rejection, without running a getter of the program. */
 function codeIn(details: unknown): string | number | undefined {

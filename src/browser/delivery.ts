@@ -89,7 +89,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
     const leftMs = untilMs - Date.now();
     if (leftMs <= 0 || kept?.isGone()) break;
     const isSameLogin = login === requests.login;
-    // An older node would not check the user.
+    // Without a tag, the node cannot check the user.
     if (!call.user && !isSameLogin) throw unanswered(otherUser, "the login has changed");
     const isFirst = !tries && !kept && !after && !isLate && isSameLogin;
     const hasOtherCookies = cookies.some((cookie) => !visibleCookies().includes(cookie));

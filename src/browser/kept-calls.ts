@@ -12,7 +12,7 @@ import type { Requests } from "./requests.ts";
 export interface StoredCall extends Call {
   /** Orders the calls that a page has made in the same millisecond. */
   readonly number: number;
-  /** The URL of the call's client. Missing in calls of version 0.3.0. */
+  /** The URL of the call's client. Missing in calls that 0.3.0 has stored. */
   readonly url?: string;
   /** Becomes 1 when another page sends the call too. */
   readonly sharers?: 0 | 1;

@@ -51,12 +51,12 @@ export function ticketsOf(requests: Requests, { mayRetry, onOutcome }: TicketPor
     const path = messagePath(message);
     const url = `${path}${path.includes("?") ? "&" : "?"}args=${encodeURIComponent(JSON.stringify(args))}`;
     try {
-      // A node of version 0.3.0 refuses this content type. With JSON, it would take the request for a call and run it.
+      // With JSON as its content type, the request would be a call.
       const headers = { ...ticketHeaders, "content-type": ticketHeaders.accept };
       if (url.length > longUrl) return await requests.send(path, headers, signal, args);
     } catch (error) {
-      // An older node, a proxy or `authenticate` may allow only the GET.
-      if (!isFinal(error) || (url.length > maxUrl && error.status !== 415)) throw error;
+      // A proxy or `authenticate` may allow only the GET.
+      if (!isFinal(error) || url.length > maxUrl) throw error;
     }
     return requests.send(url, ticketHeaders, signal);
   };

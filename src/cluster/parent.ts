@@ -15,7 +15,7 @@ import { PartProcesses, type PartsHost } from "./parts/part-processes.ts";
 import type { PartFailure } from "./parts/part-slot.ts";
 import { SharedPorts } from "./parts/shared-ports.ts";
 
-export interface ReadyParent extends Omit<ReadyPart, "key"> {
+export interface ReadyParent extends Omit<ReadyPart, "key" | "effectGraceMs"> {
   /** The node's key; null if part 0 is on another machine. */
   readonly key: string | null;
   /** The process of each part; null if another machine has the part. Undefined for a node in one piece. */

@@ -1,7 +1,7 @@
 /**
  * The stamps of a client's calls, which are fencing tokens (K10). A stamp says which calls the process had given up when it made this one, so
- * that the node can keep them from running after it (turn/state/fences.ts). It travels as a parameter of `accept`, which older nodes
- * ignore and CORS allows. Web pages load this file too.
+ * that the node can keep them from running after it (turn/state/fences.ts). It travels as a parameter of `accept`, which CORS
+ * allows. Web pages load this file too.
  *
  * Each try has an `expiry`, which is usually its deadline. So one number covers all calls that were given up, and none that is still open.
  * If it does cover an open call, because another one was given up early, the next try gets a higher expiry. No clock has to be right.

@@ -1,15 +1,14 @@
 /**
- * Encodes a MaceKenError in a message. A node of the first release drops a message with an error code that it does not
- * know, and a caller that waits for the message would wait for ever. So messages only contain codes of that release,
- * whatever the receiver's version. A newer code is written into the error's text. In its place stands a released code
- * that tells the program the same about what it may do next. A receiver that knows the newer code restores it.
+ * Encodes a MaceKenError in a message. A reader cannot decode an error whose code it does not know, so the wire format has
+ * a fixed set of codes. Any other code is written into the error's text. In its place stands a code of that set that tells
+ * the program the same about what it may do next. A receiver that knows the other code restores it.
  */
 import { errorCodes, type ErrorCode } from "../base/error-codes.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** The error codes of commit 1d47747. Never add to them: nodes of that release will never know more. */
+/** The codes of the wire format. Never add to them: stored errors and other nodes rely on this set. */
 export const releasedCodes: ReadonlySet<string> = new Set(
   `
   MK_ADDRESS_INVALID MK_ADDRESS_IN_USE MK_APP_INVALID MK_ARGUMENTS_INVALID MK_AWAIT_CALLBACK MK_AWAIT_FOREIGN
@@ -32,8 +31,7 @@ export const releasedCodes: ReadonlySet<string> = new Set(
 );
 
 /**
- * Returns the released code with the same meaning for retries: whether to try again, and whether the call ran. Programs
- * of the first release decide by these two facts.
+ * Returns the released code with the same meaning for retries: whether to try again, and whether the call ran.
  */
 function standInFor({ retriable, didNotRun }: { readonly retriable: boolean; readonly didNotRun: boolean }): ErrorCode {
   if (didNotRun) return retriable ? "MK_HELD_BACK" : "MK_HANDLER_FAILED";

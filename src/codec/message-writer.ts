@@ -15,7 +15,6 @@ import { builtInOf, errorNumber, isDense, typedArrayNumber, viewLength } from ".
 import { writeCodedError } from "./coded-error.ts";
 import { areCrowded, crowded, slowPatterns } from "./engine-work.ts";
 import { MessageExtent } from "./message-extent.ts";
-import { noteAddress, noteBuiltInValue } from "./newer-content.ts";
 import { writePrimitive } from "./primitive.ts";
 import { refAddress, refOfAnotherCopy } from "./ref-value.ts";
 import { tag } from "./tags.ts";
@@ -162,7 +161,6 @@ function writeSlot(writer: Writer, value: unknown): boolean {
   const object = value as object;
   const address = refAddress(object);
   if (address !== undefined) {
-    noteAddress(address);
     writer.u8(tag.ref);
     writer.string(address);
     return true;
@@ -272,7 +270,6 @@ function writeEncoded(writer: Writer, value: object, codec: ValueCodec): unknown
     if (!(error instanceof CodecFailure)) throw error;
     return new Reason(error.message, correctCodec);
   }
-  if (codec.isBuiltIn) noteBuiltInValue();
   (contents ??= new Map()).set(value, content);
   writer.uint(1);
   writer.string(codec.contentName);

@@ -2,7 +2,6 @@
  * The outcome of a call as bytes: one byte, then the value or the error as a message value. For a failed call, the byte
  * also says whether it may have run, if that differs from what the error's code implies
  * (`MaceKenError.certainlyDidNotRun`). Answers to peers, to HTTP clients and for idempotency keys have this form.
- * Earlier versions read every byte but 1 as an error.
  */
 import { errorCodes, type ErrorCode } from "../base/error-codes.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
@@ -20,8 +19,8 @@ export function byteOf({ ok, error }: Outcome<unknown>): number {
 }
 
 /**
- * Whether a call that ended with this code certainly did not run, for an outcome that does not say. Earlier versions
- * never say, and they also use MK_HANDLER_FAILED for handlers that failed after an `await`.
+ * Whether a call that ended with this code certainly did not run, for an outcome that does not say. Outcomes that
+ * releases up to 0.2.0 have stored never say, and these also used MK_HANDLER_FAILED for handlers that failed after an `await`.
  */
 function isCertain(error: MaceKenError): boolean {
   const { code, certainlyDidNotRun } = error;

@@ -1,8 +1,7 @@
 /**
  * Values that are stored and sent as something else: as the content that the program's own `encode` returns, from which
  * its `decode` makes an equal value. heap/classes/persistent.ts registers their classes and finds them by name. Messages hold
- * such a value as an object without prototype that has one property, `persistent(NAME)`. A node of the first release
- * knows nothing of this, and reads that object.
+ * such a value as an object without prototype that has one property, `persistent(NAME)`.
  *
  * The types of Temporal have *built-in* codecs (temporal.ts), which are made when they are first needed. A codec of the
  * program comes first when a value is encoded. The two have different names, so neither decodes the other's content.

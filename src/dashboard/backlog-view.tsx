@@ -1,5 +1,5 @@
 /** The view of the work that waits in the whole node, by sort of input, by queue and by owner. */
-import { formatWaitReasons, missingInputsText } from "../observe/format/wait-reasons.ts";
+import { formatWaitReasons } from "../observe/format/wait-reasons.ts";
 import type { BacklogReport, QueueReport } from "../observe/state/backlog.ts";
 import { ErrorMessage, Table } from "./components.tsx";
 import { bytesText, figure, shown, spanText } from "./format.ts";
@@ -32,7 +32,6 @@ export function BacklogView() {
       <ErrorMessage error={error} />
       {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
       {answer?.queues.length === 0 && inputs.length === 0 && <p>Nothing waits.</p>}
-      {answer !== undefined && answer.lacksInputs !== false && <p>{missingInputsText}</p>}
       {inputs.length > 0 && (
         <Table name="Inputs" heads={["Input", " Count", "Wait for"]}>
           {inputs.map(({ input, reason, count }) => (

@@ -42,18 +42,17 @@ export const noAddress = new NotSearched(
   "the address of its dashboard is not known",
   "Start the node with --admin, and enter that address as this browser reaches it.",
 );
-const older = new NotSearched("older version", "it runs 0.2.0", "Upgrade it, or use `maceken find`.");
 const closed = new NotSearched(
   "refused",
   "something answers there, but not to this page",
-  "A node answers other nodes' pages if it has a token and is newer than 0.2.0. `maceken find` can ask the others too.",
+  "A node answers other nodes' pages if it has a token. `maceken find` can ask the others too.",
 );
 
 async function search(node: string, word: string, overview: Overview): Promise<NodeResult> {
   const dashboard = dashboardOf(node, overview);
   if (dashboard === undefined) return notSearched(node, null, noAddress);
   const line = new DashboardLine(dashboard, defaultFindMs);
-  const result = await findAt(line, word, () => Promise.reject(older));
+  const result = await findAt(line, word);
   if (result.status !== "unreachable" || result.problem !== "no connection") return result;
   // A browser does not say whether a request failed or its answer may not be read.
   return fetch(`${dashboard.address}/livez`, { mode: "no-cors", signal: line.signal }).then(

@@ -8,7 +8,7 @@
  * unless the other part has stopped cleanly and has said which ones it took. For that reason nothing is sent to a part
  * that is suspected of hanging (part-contact.ts): requests wait here, for it or for the process that replaces it.
  */
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError, releaseTooOld } from "../base/error.ts";
 import { indexOfPart, maxParts, nameOfPart, type NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
@@ -20,6 +20,7 @@ import {
   type RateMessage,
   backpressureOutcome,
 } from "../kernel/contract/kernel-input.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { forwardedFrame } from "../protocol/frame.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
@@ -34,7 +35,6 @@ import {
   readRateMessage,
   readRequest,
   writeOutcome,
-  writePing,
   writeRateFrame,
   writeRequest,
   writeTurnTime,
@@ -73,6 +73,7 @@ export interface ForwardingPorts extends PartPorts {
   rate(event: RateEvent): void;
   /** Called when `flush` has something to write. */
   wantsFlush(): void;
+  onNote(note: Note): void;
 }
 
 /** A forwarded request, or an operator's command as a string. */
@@ -125,7 +126,7 @@ interface Line {
    * part sent before it heard `leaving`. That part will send them again.
    */
   intake: "open" | "closing" | "closed";
-  /** Whether the other part confirms `leaving`. */
+  /** Whether the other part has said that it confirms `leaving`, as all releases from 0.5.0 on do. */
   confirmsLeaving: boolean;
   /** How many requests and commands this part has sent on the connection, and how many it has received from it. */
   sent: number;
@@ -331,11 +332,11 @@ export class ForwardedRequests {
     const { kernel, acceptsJson } = this.#ports;
     const { app } = kernel.view.options;
     const ownNumber = -(number * maxParts + link.index);
-    const { request, isAmbiguous, watchesEach } = readRequest(reader, ownNumber, acceptsJson, app);
+    const { request, isAmbiguous } = readRequest(reader, ownNumber, acceptsJson, app);
     // The other part runs a version of the app with other named services or kinds.
     if (isAmbiguous || this.otherPartOf(request.service) !== undefined)
       return this.#sendAnswer(line, number, backpressureOutcome(request, "the parts of the node are being upgraded"));
-    if (request.mustRead instanceof LiveRead) link.watches.serve(number, request.mustRead, watchesEach);
+    if (request.mustRead instanceof LiveRead) link.watches.serve(number, request.mustRead);
     this.#ports.take(request);
   }
 
@@ -461,6 +462,7 @@ export class ForwardedRequests {
     const { link } = line;
     switch (kind) {
       case forwardedKinds.ready:
+        if (!line.confirmsLeaving) return this.#refuseRelease(line);
         link.ticketSecret = reader.string();
         link.contact.met(readProcess(reader));
         return this.#ready(line, number);
@@ -508,6 +510,14 @@ export class ForwardedRequests {
         line.phase = "left";
         link.leftAtTurn = number;
     }
+  }
+
+  /** The line stays in its greeting, and the other part hears that this one takes no requests. So each counts the other as away. */
+  #refuseRelease(line: Line): void {
+    const { code, message, remedy } = releaseTooOld(this.#nameOf(line.link), "no requests are forwarded to or from it");
+    this.#ports.onNote({ level: "error", code, message, fields: { remedy } });
+    line.intake = "closing";
+    this.#sendControl(line, forwardedKinds.leaving, line.received);
   }
 
   #ready(line: Line, recoveredTurn: number): void {
@@ -563,7 +573,6 @@ export class ForwardedRequests {
       const at = beginFrame(line.output, forwardedKinds.heartbeat, contact.silentChecks);
       for (const { index } of suspects) line.output.uint(index);
       endFrame(line.output, at);
-      if (!contact.sendsHeartbeats) writePing(line.output);
     }
     this.flush();
   }
@@ -574,7 +583,6 @@ export class ForwardedRequests {
     const suspects: number[] = [];
     while (reader.remaining > 0) suspects.push(reader.uint());
     const wasSuspected = contact.isSuspected;
-    contact.sendsHeartbeats = true;
     contact.suspects = suspects;
     contact.heardHeartbeat(silentChecks);
     if (wasSuspected && !contact.isSuspected) this.#sendHeld(line);
@@ -613,15 +621,12 @@ export class ForwardedRequests {
 
   /**
    * Cancels `leave`, so that the other parts resend the requests that this process has ignored. The connections stay
-   * open, because closing one fails the requests on it that cannot be repeated. Only a part that does not confirm
-   * `leaving` needs a new connection, which separates the requests that it sends again from the ignored ones.
+   * open, because closing one fails the requests on it that cannot be repeated.
    */
   stay(): void {
     if (!this.#isLeaving) return;
     this.#isLeaving = false;
-    for (const line of [...this.#lines.values()])
-      if (line.intake === "closing" && !line.confirmsLeaving) this.#ports.close(line.connection);
-      else this.#openIntake(line);
+    for (const line of this.#lines.values()) this.#openIntake(line);
   }
 
   /**

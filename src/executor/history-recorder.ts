@@ -34,7 +34,6 @@ import { spaceOf } from "../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
 import { historyOutlineOf } from "../turn/state/code-outline.ts";
 import { erasureOf } from "../turn/state/erasures.ts";
-import { raiseFormatForHistories } from "../turn/state/formats.ts";
 import { type EffectState, type NodeState, ReplyState, TimerState } from "../turn/state/node-state.ts";
 import { callsAbove } from "../turn/state/suspended-call.ts";
 import { Deadline, TimedPromise } from "../turn/state/timed-promises.ts";
@@ -150,7 +149,6 @@ export class HistoryRecorder {
       if (rows.length === 0 && !isNew) continue;
       const stored = state.keyHistories!.get(spaceOf(name))!;
       if (stored.trimmedAt === undefined) touch(stored).trimmedAt = now;
-      raiseFormatForHistories(state);
       store.openBuffer();
       const value = encodeTurn([state.version, Number(key.isBirth || isNew), rows]);
       store.put(entry, value);

@@ -8,7 +8,6 @@
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
-import { newerContentCount } from "../codec/newer-content.ts";
 import { refOfAnotherCopy } from "../codec/ref-value.ts";
 import { adviceForStored } from "../codec/value-advice.ts";
 import { shownAs } from "../codec/value-codec.ts";
@@ -80,7 +79,6 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   #open = false;
   #rootIsNew = false;
   #notesAtBegin = 0;
-  #newerContentAtBegin = 0;
   readonly dirty = new DirtyList();
   readonly growth = new GrowthGuard(
     (note) => this.note(note),
@@ -144,16 +142,6 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return this.#patch.largestGrowth.measure();
   }
 
-  /** From now on, patches have only what was appended to a long string. Older versions cannot read them. */
-  allowAppending(): void {
-    this.#patch.mayAppend = true;
-  }
-
-  /** Whether the last patch contains an appended string. */
-  get hasAppended(): boolean {
-    return this.#patch.texts.wasUsed;
-  }
-
   /** From now on, notes name the fields whose large collections are replaced by copies. */
   watchReplacedCollections(): void {
     this.#replaced = new ReplacedCollections(this.note);
@@ -205,7 +193,6 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.#open = true;
     this.isStarting = isStart;
     this.#notesAtBegin = noteCount();
-    this.#newerContentAtBegin = newerContentCount();
     openTurn(this);
   }
 
@@ -296,11 +283,8 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   /**
    * Appends the open turn's patch to `writer` and ends the turn. When a value cannot persist nothing is appended,
    * the turn stays open for the caller to undo, and MK_VALUE_NOT_PERSISTENT names the path.
-   *
-   * `raiseFormat` is called if the turn has encoded something that older releases cannot read (codec/newer-content.ts).
-   * It may note that in the root, and returns whether it has changed the root.
    */
-  commit(writer: Writer, raiseFormat?: (root: object) => boolean): void {
+  commit(writer: Writer): void {
     assert(this.#open, "a turn is open");
     writeObserver()?.finish();
     requireNothingShared();
@@ -311,10 +295,6 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     try {
       patch.copiesErrors = false;
       while (!this.#writePatch(writer)) this.#takeBack(writer, start, shapesBefore);
-      if (newerContentCount() !== this.#newerContentAtBegin && raiseFormat?.(this.root) === true) {
-        do this.#takeBack(writer, start, shapesBefore);
-        while (!this.#writePatch(writer));
-      }
     } catch (error) {
       const refusal = error instanceof Refused ? this.#describe(error) : error;
       this.#takeBack(writer, start, shapesBefore);

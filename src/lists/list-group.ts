@@ -166,7 +166,7 @@ export function groupIn(value: unknown): ListGroup | undefined {
   return value instanceof ListGroup ? value : undefined;
 }
 
-/** The rows that a loop has left. It is a plain object, so that older releases keep the fields that they do not know. */
+/** The rows that a loop has left. It is a plain object. */
 interface LoopRange extends Range {
   /** The loop has read a page. */
   readonly hasBegun?: true;

@@ -1,6 +1,6 @@
 /**
  * Reads a page of a group from ordered rows, with keyset pagination. A cursor is a generation (rows/generations.ts) in digits, followed by the
- * escaped position of the last row that was read. A provisional position ends with a terminator, for which earlier releases refuse it.
+ * escaped position of the last row that was read. A provisional position ends with a terminator.
  */
 import { MaceKenError } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";

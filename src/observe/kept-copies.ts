@@ -10,7 +10,6 @@ import { isPauseOfLane, type NodeState } from "../turn/state/node-state.ts";
 import { merged } from "./state/merged.ts";
 import { countLetters } from "../turn/sorted/letter-entries.ts";
 
-/** Releases before 0.6.0 report only the first four. */
 export type KeptCounts = Readonly<
   Record<
     | "erasures"

@@ -14,10 +14,7 @@ export const minMessageLimitBytes = 300;
 
 export const frameType = { hello: 1, message: 2, acknowledgement: 3, ping: 4, pong: 5, goodbye: 6, rest: 7 } as const;
 
-/**
- * Frames of this type and above are additions: a node skips those that it does not know. Nodes of version 0.1.0 close
- * the connection instead, so additions are sent only to a peer that has said that it skips them (`Session.peerSkips`).
- */
+/** Frames of this type and above are additions: a node skips those that it does not know. */
 export const firstOptionalFrame = 64;
 
 /** Carries the trace of the message that follows, with that message's number. */
@@ -41,15 +38,12 @@ export const partFrame = 66;
  */
 export const forwardedFrame = 67;
 
-/**
- * Carries the `tracestate` of the trace in the preceding frame. It has a frame of its own, which older nodes skip
- * without losing the trace.
- */
+/** Carries the `tracestate` of the trace in the preceding frame. */
 export const traceStateFrame = 68;
 
 /**
- * Carries a payload that older nodes cannot read, with the number of the message that follows. That message holds a
- * fallback for them, which a node that knows this frame replaces.
+ * Only 0.9.0 and earlier releases send it. It carries the number of the message that follows, and the payload that
+ * replaces the one in that message.
  */
 export const fullPayloadFrame = 69;
 
@@ -57,10 +51,17 @@ export const fullPayloadFrame = 69;
 export const peerStartFrame = 70;
 
 /**
- * Whether this frame says that the peer skips unknown frames. The signal is an acknowledgement of message 0, before
- * everything else on an open connection. Nodes of version 0.1.0 never send one, and ignore it. The greeting has no room
- * for this: they refuse a greeting that is longer or of another version.
+ * An empty frame before the first message of a connection. A node of 0.1.0 would silently drop some messages, and its
+ * greeting does not give it away. But it closes the connection at this frame, so it gets none.
  */
+export const skipTestFrame = 71;
+
+/** Whether this is the reason of a node that has closed the connection at the `skipTestFrame`. */
+export function failsSkipTest(code: string, reason: string): boolean {
+  return code === "MK_FRAME_MALFORMED" && reason.includes(`unknown frame type ${skipTestFrame}`);
+}
+
+/** Whether this frame is the acknowledgement of message 0, with which a node of MaceKen begins each open connection. */
 export function announcesSkip(type: number, reader: Reader): boolean {
   return type === frameType.acknowledgement && reader.remaining === 1 && reader.bytes[reader.at] === 0;
 }

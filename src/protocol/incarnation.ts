@@ -1,6 +1,6 @@
 /**
  * Orders the incarnations (epochs) of a node by the time at which their data began: by birth, restore or
- * `peers forget`. Of two incarnations, the later one is valid. Incarnations of 0.1.0 and 0.2.0 have no time, and these
+ * `peers forget`. Of two incarnations, the later one is valid. Incarnations that 0.1.0 and 0.2.0 have stored have no time, and these
  * versions treat every incarnation as an opaque string.
  */
 

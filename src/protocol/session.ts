@@ -11,9 +11,9 @@ import type { Channel } from "./channel.ts";
 import {
   fateFrame,
   frameType,
-  fullPayloadFrame,
   partFrame,
   peerStartFrame,
+  skipTestFrame,
   traceFrame,
   traceStateFrame,
   writeHello,
@@ -33,16 +33,11 @@ const maxUnacknowledgedBytes = 16 * 1024;
 /** The limit for the frames of one write, so that the backlog of one peer does not take the memory of all. */
 const batchBytes = 256 * 1024;
 
-/** What a session must know about payloads to send them to older peers (turn/state/payload.ts). */
-export interface OlderForms {
-  /**
-   * Returns the offset of the *fate*, a byte that says whether a failed call has run, or 0 if there is none. Older
-   * peers must not see it, so it travels in a frame of its own.
-   */
-  fateAt(payload: Uint8Array): number;
-  /** Returns the payload that older peers get instead, or undefined if they can read this one. */
-  fallbackFor(payload: Uint8Array): Uint8Array | undefined;
-}
+/**
+ * Returns the offset of a payload's *fate*, a byte that says whether a failed call has run, or 0 if there is none
+ * (turn/state/payload.ts). The fate travels in a frame of its own.
+ */
+export type FateAt = (payload: Uint8Array) => number;
 
 export class Session {
   readonly connection: number;
@@ -70,22 +65,17 @@ export class Session {
   /** The session may have something to write at the end of the current step. */
   isTouched = false;
   isClosed = false;
-  /**
-   * Whether the peer skips frames that it does not know (firstOptionalFrame). Its first frame after the handshake shows
-   * that.
-   */
-  peerSkips: "unknown" | "yes" | "no" = "unknown";
-  #hasProbedPeer = false;
+  #hasSentSkipTest = false;
   /** The peer is a part of the same node, and is not known to run this version of the app yet: messages wait. */
   isBlockedByVersion = false;
   /** The contents of the last `fateFrame`, which apply to a message that is still to come. */
   receivedFate: { readonly number: number; readonly fate: number } | undefined;
   /** The contents of a `fullPayloadFrame`, until its message has come. */
   receivedPayload: { readonly number: number; readonly bytes: Uint8Array } | undefined;
-  readonly #older: OlderForms;
+  readonly #fateAt: FateAt;
 
-  constructor(connection: number, dialled: string | undefined, key: string, now: number, older: OlderForms) {
-    this.#older = older;
+  constructor(connection: number, dialled: string | undefined, key: string, now: number, fateAt: FateAt) {
+    this.#fateAt = fateAt;
     this.connection = connection;
     this.dialled = this.peer = dialled;
     this.key = key;
@@ -107,10 +97,11 @@ export class Session {
     this.#cursor = Math.max(peer.received, channel.acknowledged) + 1;
     this.#acknowledgementSent = this.ownGreeting!.consumed;
     channel.peerMaxMessageBytes = peer.maxMessageBytes;
+    // This says that unknown frames are skipped here. 0.9.0 sends the optional ones only after it.
     this.#acknowledge(0);
   }
 
-  /** Called after `open`, if the peer is a part of the same node. Releases up to 0.8.0 neither send nor read `sentBeforeRestore`. */
+  /** Called after `open`, if the peer is a part of the same node. */
   introducePart(count: number, version: number, sentBeforeRestore: number): void {
     this.isBlockedByVersion = true;
     this.#frame(() => {
@@ -156,40 +147,32 @@ export class Session {
       if (payload === undefined) return false;
       if (payload.length > channel.peerMaxMessageBytes + frameOverheadBytes) throw tooLong(channel, payload.length);
       const trace = channel.traces.sent.of(this.#cursor);
-      const fallback = this.#older.fallbackFor(payload);
-      const fateAt = fallback === undefined ? this.#older.fateAt(payload) : 0;
-      if (trace !== undefined || fateAt > 0 || fallback !== undefined) {
-        const fate = fateAt > 0 ? payload[fateAt] : undefined;
-        if (!this.#announce(trace, fate, fallback === undefined ? undefined : payload)) return false;
-      }
+      const fateAt = this.#fateAt(payload);
+      if (trace !== undefined || fateAt > 0 || !this.#hasSentSkipTest)
+        this.#announce(trace, fateAt > 0 ? payload[fateAt] : undefined);
       const at = this.#beginFrame(frameType.message);
       output.uint(this.#cursor++);
-      output.raw(fallback ?? payload);
-      // The peer gets the message as the first release would have written it.
-      if (fateAt > 0) output.bytes[output.length - payload.length + fateAt] = 0;
+      const start = output.length;
+      output.raw(payload);
+      // A payload that a release up to 0.9.0 has stored may have a flag in its first byte, which a message must not have.
+      if (payload[0]! > 0x7f) output.bytes[start] = payload[0]! & 0x7f;
+      if (fateAt > 0) output.bytes[start + fateAt] = 0;
       this.#endFrame(at);
     }
     return this.#cursor <= channel.released;
   }
 
-  /**
-   * Writes the frames about the next message, if the peer skips what it does not know. Returns false while the message
-   * must wait, because the peer has not said anything yet.
-   */
-  #announce(trace: string | undefined, fate: number | undefined, fullPayload: Uint8Array | undefined): boolean {
-    const { output, peerSkips } = this;
-    if (peerSkips === "yes" && trace !== undefined) {
+  /** Writes the optional frames that precede the next message. */
+  #announce(trace: string | undefined, fate: number | undefined): void {
+    const { output } = this;
+    if (!this.#hasSentSkipTest) this.#endFrame(this.#beginFrame(skipTestFrame));
+    this.#hasSentSkipTest = true;
+    if (trace !== undefined) {
       const [parent, state] = splitTrace(trace);
       this.#frameAboutNextMessage(traceFrame, () => output.string(parent));
       if (state !== "") this.#frameAboutNextMessage(traceStateFrame, () => output.string(state));
     }
-    if (peerSkips === "yes" && fate !== undefined) this.#frameAboutNextMessage(fateFrame, () => output.u8(fate));
-    if (peerSkips === "yes" && fullPayload !== undefined)
-      this.#frameAboutNextMessage(fullPayloadFrame, () => output.raw(fullPayload));
-    // A peer of the first release sends no frame unasked, so ping it to learn which kind it is.
-    if (peerSkips === "unknown" && !this.#hasProbedPeer) this.#frame(() => output.u8(frameType.ping));
-    this.#hasProbedPeer = true;
-    return peerSkips !== "unknown";
+    if (fate !== undefined) this.#frameAboutNextMessage(fateFrame, () => output.u8(fate));
   }
 
   #frameAboutNextMessage(type: number, write: () => void): void {

@@ -160,7 +160,7 @@ export function peerKeys<N extends object>(node: string): KeyRefs<ServicesOf<N>>
  *
  * If the handler fails at every try, its dead letter cannot be retried, and `certainlyDidNotRun` of the error is true. It is also
  * true if the handler fails after an `await` without having changed or sent anything. With `failure: "hold"`, the caller waits for
- * an operator as usual. Nodes before version 0.4.0 treat the call like any other.
+ * an operator as usual.
  *
  * Errors: MK_USAGE unless the reply is that of a message that was sent in this turn.
  * @example

@@ -61,16 +61,13 @@ export function asyncSchema(request: MessageName, index: number): MaceKenError {
 /** The words that the refusals of all releases have before the name of the service. */
 const beforeName = /^(?:there is no service|the arguments of|(?:the schema of )?argument \d+ of) /;
 
-/**
- * Whether the error is about this very message, such as `bank.hold` or `shop/bank.hold`. A handler of a release before
- * 0.4.0 may have done its work, and then passed on the refusal of another message with `certainlyDidNotRun`.
- */
+/** Whether the error is about this very message, such as `bank.hold` or `shop/bank.hold`, and not one that its handler has passed on. */
 export function namesMessage({ code, message }: MaceKenError, what: string): boolean {
   const { service, method } = splitHandler(what.slice(what.indexOf("/") + 1));
   const [prefix = ""] = beforeName.exec(message) ?? [];
   const text = message.slice(prefix.length);
   const names = [service, formatName(service)];
-  // The receiver may store a renamed kind under another path, or under none. No release before 0.4.0 has kinds.
+  // The receiver may store a renamed kind under another path, or under none.
   if (isPathName(service) && mismatchCodes.has(code)) {
     const key = formatPath(pathOfName(service)?.slice(-1) ?? []);
     for (const end of [`.${method}`, " has no message "]) {
@@ -102,7 +99,7 @@ export function isDroppedError({ message }: MaceKenError): boolean {
   return message.endsWith(droppedEnding);
 }
 
-/** Each try of the request was undone. The text does not begin with its name, because a caller of 0.8.0 would then send it again. */
+/** Each try of the request was undone. */
 export function droppedRequestError(what: string): MaceKenError {
   return new MaceKenError("MK_PARKED", `the message ${what} ${droppedEnding}`, { certainlyDidNotRun: true });
 }

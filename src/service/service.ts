@@ -5,7 +5,7 @@ import { MaceKenError } from "../base/error.ts";
 import { describeAs } from "../codec/value-path.ts";
 import { declareEmptyBase } from "../heap/classes/bare-instances.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
-import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
+import { isOfAnotherCopy, oneCopyRemedy } from "../base/other-copy.ts";
 import { runningTurn, type Outside, type Turn } from "./turn-context.ts";
 
 declare const outsideBrand: unique symbol;
@@ -48,8 +48,6 @@ describeAs(Service, "a service; send ref(this) instead");
 export function notAService(name: string, found: object): MaceKenError {
   const what = `the factory of ${name} returned ${found.constructor?.name || "an object"}`;
   const isOther = isOfAnotherCopy(found, Service);
-  // No turn of the other copy runs, so `turn` throws, and the stack of its error says where that copy is.
-  if (isOther) noteCopyBy(() => (found as { readonly turn?: unknown }).turn);
   return isOther
     ? new MaceKenError("MK_SERVICE_INVALID", `${what}, which extends Service of another copy of maceken`, {
         remedy: oneCopyRemedy(),

@@ -48,7 +48,7 @@ export class Throttled extends Error {
   }
 }
 
-recogniseCopies(Throttled, "Throttled", "afterMs");
+recogniseCopies(Throttled, "Throttled");
 
 function validateAfter(after: DurationLike | undefined): number {
   if (after === undefined || after === null) return defaultAfterMs;

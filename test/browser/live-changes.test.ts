@@ -56,7 +56,7 @@ test("changes of one key do not run the queries of others", async (t) => {
   assert.ok(outside.runs.get("idle")! <= 1 + refreshes, `${outside.runs.get("idle")} runs`);
 });
 
-test("a token costs a page at most 100 bytes, also after a new request; curl and older pages get whole answers", async (t) => {
+test("a token costs a page at most 100 bytes, also after a new request; curl gets whole answers", async (t) => {
   const { node, url } = await run(chats);
   let sent = "";
   const counted = await serve(t, (request, response) => {
@@ -67,13 +67,8 @@ test("a token costs a page at most 100 bytes, also after a new request; curl and
     }) as never;
     node.middleware(request, response);
   });
-  const withoutDeltas = await serve(t, (request, response) => {
-    request.url = request.url!.replace("&deltas", "");
-    node.middleware(request, response);
-  });
   const api = browserClient<typeof chats>(counted);
   const page = listened(t, api["ann"]!.view.live());
-  const olderPage = listened(t, browserClient<typeof chats>(withoutDeltas)["ann"]!.view.live());
   const curl = await events(t, `${url}/ann/view`);
   await shows(page, await node.client("ann").view());
   for (const [index, token] of ["tea ", '"\\\n', "\ud83c", "\udf75", "jäm ", "egg "].entries()) {
@@ -83,28 +78,11 @@ test("a token costs a page at most 100 bytes, also after a new request; curl and
     sent = "";
     await node.client("ann").add(token);
     const whole = await node.client("ann").view();
-    for (const live of [page, olderPage]) await shows(live, whole);
+    await shows(page, whole);
     await hears(curl, `data: ${JSON.stringify(whole)}\n\n`);
     const event = sent.match(/^data: .*,200,.*\n\n/m)![0];
     assert.ok(Buffer.byteLength(event) <= 90, event);
   }
-});
-
-test("a page gets deltas from an answer that an older node has sent whole", async (t) => {
-  const { node } = await run(chats);
-  let isOlder = true;
-  const url = await serve(t, (request, response) => {
-    if (isOlder) request.url = request.url!.replace("&deltas", "");
-    node.middleware(request, response);
-  });
-  const api = browserClient<typeof chats>(url)["bo"]!;
-  const page = listened(t, api.view.live());
-  await shows(page, await node.client("bo").view());
-  isOlder = false;
-  await shows(listened(t, api.banner.live()), outside.banner);
-  await node.client("bo").add("tea");
-  await until("the change", () => page.now().value!.draft === "tea");
-  assert.deepEqual(page.now().value, await node.client("bo").view());
 });
 
 test("answers that read the clock or a module's variable are refreshed although their key does not change", async (t) => {
@@ -132,7 +110,7 @@ test("the pieces of a delta make the new answer, whatever has changed", () => {
       const after = [...before];
       for (const [at, count, added] of splices) after.splice(at, count, ...added);
       const question = questionOf([{ service: "a", method: "b" }, []], () => {});
-      question.hear("1", 200, before);
+      question.hear("1", 200, 0, [JSON.stringify(before)]);
       const pieces = deltaOf(JSON.stringify(before), JSON.stringify(after));
       question.hear("2", 200, 0, JSON.parse(Buffer.from(JSON.stringify(pieces)).toString()));
       assert.deepEqual(question.now().value, after);

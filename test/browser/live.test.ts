@@ -192,7 +192,7 @@ const ticketOf = async (url: string, headers = {}): Promise<string> =>
     await fetch(url, { headers: { accept: "application/vnd.maceken.ticket+json", ...headers } })
   ).json()) as string;
 const poll = (url: string, body: unknown, headers = {}): Promise<Response> =>
-  post(`${url}/-/live?poll`, body, { accept: "text/event-stream", ...headers });
+  post(`${url}/-/live?deltas&poll`, body, { accept: "text/event-stream", ...headers });
 
 test("keyed services are live, and `authenticate` gets each question as the GET that would ask it", async (t) => {
   const asked: [string, AskedMessage][] = [];

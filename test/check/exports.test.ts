@@ -91,17 +91,9 @@ test("a message has one consumer at most, and each consumer one message, in the 
   }
 });
 
-test("a trace of the first release, which words answers differently, is replayed", async () => {
-  const trace = traceFile(await hasty());
-  const steps = trace.steps.map((step) => ({ ...step, what: step.what.replace(/ gets (.*) from /, " told $1 by ") }));
-  assert.ok(steps.some(({ what }) => what === "coordinator.onVote told true by p2"));
-  const replay = (what: string) =>
-    replayTrace(commitWorld(3, HastyCoordinator), {
-      ...trace,
-      steps: steps.map((step) => ({ ...step, what: step.what.replace("told true", what) })),
-    });
-  assert.equal(replay("told true").steps.length, steps.length);
-  assert.throws(() => replay("told false"), { code: "MK_NONDETERMINISTIC" });
+test("a trace of a release that numbered the steps differently is refused", async () => {
+  const { refined: _, ...older } = traceFile(await hasty());
+  assert.throws(() => readTrace(writeTrace(older), "it"), { code: "MK_TRACE_INVALID", message: /before 0\.3\.0/ });
 });
 
 test("without Ken, what a crash took is marked as lost", async () => {

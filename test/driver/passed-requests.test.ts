@@ -14,6 +14,7 @@ class Part {
   /** By request, the value or the code of the error. */
   readonly outcomes = new Map<number, unknown>();
   readonly closed: number[] = [];
+  readonly notes: unknown[] = [];
   /** Whether the part behaves like version 0.4.0, which does not confirm `leaving`. */
   isOld = false;
   readonly #index: number;
@@ -37,6 +38,7 @@ class Part {
       throttled() {},
       rate() {},
       wantsFlush() {},
+      onNote: ({ code }) => this.notes.push(code),
     };
     const kernel = {
       view: {
@@ -147,13 +149,15 @@ test("parts that leave and stay in any order take each request once, and fail no
   }
 });
 
-test("a part that stays closes its connection to a part that does not confirm that it has stopped sending", () => {
-  const [old, staying] = [new Part(0), new Part(1)];
+test("no request is forwarded to or from a part of an old release", () => {
+  const [old, ours] = [new Part(0), new Part(1)];
   old.isOld = true;
-  old.connect(staying);
-  staying.passed.leave();
-  staying.deliver(old);
-  old.deliver(staying);
-  staying.passed.stay();
-  assert.deepEqual(staying.closed, [1]);
+  old.passed.pass(1, 7, { service: "key", method: "wait", args: [], via: "http" } as never);
+  ours.passed.pass(0, 8, { service: "first", method: "wait", args: [], via: "http" } as never);
+  old.connect(ours);
+  ours.deliver(old);
+  assert.deepEqual([ours.notes, ours.taken, old.taken], [["MK_RELEASE_TOO_OLD"], [], []]);
+  // Each request counts as unsent, so its client hears that it did not run.
+  for (const part of [old, ours]) part.passed.stop(false);
+  assert.deepEqual([old.outcomes.get(7), ours.outcomes.get(8)], ["MK_HELD_BACK", "MK_HELD_BACK"]);
 });

@@ -131,7 +131,7 @@ for (const release of releases())
 
 test("data of a newer format are refused, not misread", { skip }, () => {
   for (const [file, known, newer] of [
-    [/manifest$/, "format 1", "format 2"],
+    [/manifest$/, "format 1", "format 3"],
     [/^log-/, "MKG1", "MKG2"],
     [/^snapshot-/, "MKS1", "MKS2"],
   ] as const) {
@@ -141,11 +141,11 @@ test("data of a newer format are refused, not misread", { skip }, () => {
       writeFileSync(path, readFileSync(path, "latin1").replace(known, newer), "latin1");
     }
     const { stderr } = spawnSync(python3, [join(example, "turn_log.py"), directory], { encoding: "utf8" });
-    assert.match(stderr, /has format 2, and this program reads only format 1/, newer);
+    assert.match(stderr, /has format \d, and this program reads only up to format \d/, newer);
   }
-  // Records without a patch: one that names format 3, and one with the flag 512.
+  // Records without a patch: one that names format 9, and one with the flag 512.
   for (const [bytes, said] of [
-    ["00000000 20 03 01 00", /a record has format 3/],
+    ["00000000 20 09 01 00", /a record has format 9/],
     ["00000000 8004 01 00", /flags 512, of a newer format/],
   ] as const) {
     const program = `import data_directory; data_directory.checked_record(bytes.fromhex("${bytes}"))`;

@@ -30,7 +30,6 @@ function planted(size = 50): HeapHarness {
     record: Object.fromEntries(keys.slice(0, 50).map((key) => [key, long("r")])),
     list: keys.map(() => long("l")),
   });
-  harness.heap.allowAppending();
   return harness;
 }
 
@@ -53,12 +52,6 @@ for (const [what, append] of Object.entries(appends))
     for (let i = 0; i < 3; i++) assert.ok(harness.turn(append) < 40);
     assert.deepEqual(contentOf(harness.recovered()), contentOf(harness));
   });
-
-test("a heap writes whole strings unless its log may have the newer format", () => {
-  const harness = HeapHarness.planted({ text: long("a") });
-  for (let i = 0; i < 3; i++) assert.ok(harness.turn((root: any) => (root.text += "b")) > 2_000);
-  assert.equal(harness.heap.hasAppended, false);
-});
 
 test("a write that the barrier has missed is not taken for the log's string", () => {
   const harness = planted();

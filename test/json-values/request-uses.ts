@@ -66,7 +66,7 @@ const headerUses = [...headerNames, "maceken-age-ms", "content-type", "accept", 
 const question = ['"ann"', '"look"', "[]", '"ticket"', '"version"'];
 const questionUses = question.map((_, at): [string, Use<TriedNode>] => [
   `element ${at} of a page's live query`,
-  (_, tried, text) => request(tried, "-/live", `[[${question.with(at, text)}]]`),
+  (_, tried, text) => request(tried, "-/live?deltas", `[[${question.with(at, text)}]]`),
 ]);
 
 function authenticating(user: (value: any) => unknown): Use<TriedNode> {
@@ -92,7 +92,8 @@ export const httpUses: Uses<TriedNode> = {
     requireAnswer(await node.fetch(new Request("http://127.0.0.1/ann/keep", { method: "POST", headers: json, body }))),
   "a parsed body": (value, tried) => requestParsed(tried, "middleware", "ann/keep", value),
   "an argument in a parsed body": (value, tried) => requestParsed(tried, "middleware", "ann/keep", [value]),
-  "a parsed live query": (value, tried) => requestParsed(tried, "middleware", "-/live", [["ann", "look", [value], ""]]),
+  "a parsed live query": (value, tried) =>
+    requestParsed(tried, "middleware", "-/live?deltas", [["ann", "look", [value], ""]]),
   "a parsed command": (value, tried) => requestParsed(tried, "admin", "ask", value),
   "a key in the path": (value, tried, text) => request(tried, `${inUrl(value, text)}/keep`, "[1]"),
   "a parameter in the path": (value, tried, text) => request(tried, `orgs/a/items/${inUrl(value, text)}/keep`, "[1]"),
@@ -102,10 +103,10 @@ export const httpUses: Uses<TriedNode> = {
     request(tried, `ann/look?args=[${inUrl(0, text)}]`, undefined, events),
   "the last event of a live query": (_, tried, text) =>
     request(tried, "ann/look", undefined, { ...events, "last-event-id": inHead(text) }),
-  "the live queries of a page": (_, tried, text) => request(tried, "-/live", text),
-  "a live query of a page": (_, tried, text) => request(tried, "-/live", `[${text}]`),
+  "the live queries of a page": (_, tried, text) => request(tried, "-/live?deltas", text),
+  "a live query of a page": (_, tried, text) => request(tried, "-/live?deltas", `[${text}]`),
   "a parameter in a page's live query": (_, tried, text) =>
-    request(tried, "-/live", `[[["orgs",${text}],"look",[],""]]`),
+    request(tried, "-/live?deltas", `[[["orgs",${text}],"look",[],""]]`),
   ...Object.fromEntries([...headerUses, ...questionUses]),
   "the result of authenticate": authenticating((value) => value),
   "the id from authenticate": authenticating((value) => ({ id: value })),

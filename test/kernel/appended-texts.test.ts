@@ -1,11 +1,12 @@
 /**
- * Goal: only nodes that were born in 0.4.0 write records of format 4, and those records stay readable. Method: a simulated
- * node with and without the mark of its birth, and a kept directory.
+ * Goal: every node logs only what was appended to a string, and such records of 0.4.0 stay readable. Method: a simulated node with
+ * and without the marks of its birth, and a kept directory.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { touch } from "#maceken/heap/changes/barrier.js";
+import { LoggedTexts } from "#maceken/heap/images/logged-texts.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { unpackData } from "../fixtures/releases.ts";
 import { programExports } from "../lib/program-version.ts";
@@ -22,16 +23,23 @@ const program = `
   exports.default = app({ version: 1 }).service("chat", () => new Chat());`;
 
 for (const isBornEarlier of [false, true])
-  test(`a node that was born ${isBornEarlier ? "before" : "in"} 0.4.0 writes ${isBornEarlier ? "whole strings" : "what was added"}`, () => {
+  test(`a node that was born ${isBornEarlier ? "before" : "since"} 0.4.0 writes what was added`, (t) => {
     const exported = programExports(program);
     const node = new TestWorld().node("a", exported["default"]);
-    exported["hook"] = () => isBornEarlier && delete touch(node.kernel.state).usesFormatsOf;
+    exported["hook"] = () => {
+      if (!isBornEarlier) return;
+      delete touch(node.kernel.state).usesFormatsOf;
+      delete touch(node.kernel.state).hasComparedCalls;
+    };
     node.value("chat.run");
     for (let run = 1; run <= 2; run++) {
       node.restart();
       node.value("chat.add", "a");
+      const written = t.mock.method(LoggedTexts.prototype, "append");
       assert.equal(node.value("chat.add", "b"), 5_000 + 2 * run);
-      assert.equal(node.kernel.heap.hasAppended, !isBornEarlier);
+      assert.ok(written.mock.calls.some(({ result }) => result === 1));
+      written.mock.restore();
+      assert.equal(node.kernel.state.hasComparedCalls, true);
     }
   });
 

@@ -33,7 +33,7 @@ async function poll(url: string, path: string, service: unknown, method: string,
   const asking = { accept: "application/vnd.maceken.ticket+json", "x-org": user };
   const ticket = await (await fetch(`${url}${path}?args=[]`, { headers: asking })).json();
   const listening = { accept: "text/event-stream", "x-org": user };
-  return (await post(`${url}/-/live?poll`, [[service, method, [], ticket]], listening)).text();
+  return (await post(`${url}/-/live?deltas&poll`, [[service, method, [], ticket]], listening)).text();
 }
 
 for (const exactPaths of [true, false])

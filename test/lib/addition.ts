@@ -1,4 +1,4 @@
-/** Something that later versions might add to the protocol: a frame before whatever is written to a peer that skips what it does not know. */
+/** Something that later versions might add to the protocol: a frame before whatever is written to a peer. */
 import { firstOptionalFrame } from "#maceken/protocol/frame.js";
 import { Session } from "#maceken/protocol/session.js";
 
@@ -12,12 +12,10 @@ export function plantAddition(): Addition {
   const { fill } = Session.prototype;
   const sentTo = new Set<string>();
   Session.prototype.fill = function (this: Session): boolean {
-    if (this.peerSkips === "yes") {
-      sentTo.add(this.peer!);
-      this.output.u32(3);
-      this.output.u8(firstOptionalFrame + 50);
-      this.output.string("?");
-    }
+    sentTo.add(this.peer!);
+    this.output.u32(3);
+    this.output.u8(firstOptionalFrame + 50);
+    this.output.string("?");
     return fill.call(this);
   };
   return { sentTo, remove: () => void (Session.prototype.fill = fill) };

@@ -97,13 +97,12 @@ for (const change of Object.keys(changes) as (keyof typeof changes)[])
     assert.deepEqual(await system.client("shop/admin").watch(change), [0]);
   });
 
-test("a copy with held rows stays readable, but has another hash, so that 0.4.0 would ask for its rows again", () => {
+test("a copy with held rows stays readable", () => {
   const copy = { source: "hash", isComplete: true, table: 2, rows: new Map() };
   const stored = { source: "hash", isGlobal: true, table: 1, rows: new Map(), copies: new Map([[1, copy]]) };
   const state = { part: { index: 0, count: 2 }, lists: new Map([["all", stored]]) } as never;
   const turn = { state, liveReads: { isActive: false } } as never;
   receiveCopy(turn, undefined as never, ["rows", "all", 1, "first", "row", true]);
-  assert.notEqual(copy.source, "hash");
   assert.deepEqual([copy.rows.size, incompleteParts(state, stored)], [0, []]);
   receiveCopy(turn, undefined as never, ["rows", "all", 1, "last", "row"]);
   assert.deepEqual([copy.rows.size, copy.source], [2, "hash"]);

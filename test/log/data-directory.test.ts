@@ -23,7 +23,7 @@ test("F11: a missing directory is made, with blanks and unicode in its path, and
   assert.equal(made.manifest.born, false);
   const again = openDataDirectory(disk, { path, name: "bank", salt: () => 999 });
   assert.equal(again.created, false);
-  assert.deepEqual(again.manifest, { format: 1, name: "bank", salt, born: false, meta: new Uint8Array([1, 2, 255]) });
+  assert.deepEqual(again.manifest, { format: 2, name: "bank", salt, born: false, meta: new Uint8Array([1, 2, 255]) });
   again.markBorn();
   again.setMeta(new Uint8Array([9]));
   const third = open(path).manifest;
@@ -56,7 +56,7 @@ test("F11: another node's directory, another format, a damaged manifest, a missi
   const manifest = join(path, "maceken.manifest");
   const text = readFileSync(manifest, "latin1");
   for (const format of [0, 3]) {
-    const body = text.replace("format 1", `format ${format}`).replace(/crc .*\n$/, "");
+    const body = text.replace("format 2", `format ${format}`).replace(/crc .*\n$/, "");
     const bytes = Buffer.from(body, "latin1");
     writeFileSync(manifest, `${body}crc ${disk.crc32(bytes, 0, 0, bytes.length).toString(16).padStart(8, "0")}\n`);
     assert.equal(

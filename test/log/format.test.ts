@@ -7,19 +7,7 @@ import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import {
-  beginRecord,
-  endRecord,
-  appendingRecordFormat,
-  historyRecordFormat,
-  keptCallsRecordFormat,
-  kindsRecordFormat,
-  workRecordFormat,
-  partRecordFormat,
-  readRecord,
-  recordFormat,
-  RecordNames,
-} from "#maceken/kernel/records/record.js";
+import { beginRecord, endRecord, readRecord, recordFormat, RecordNames } from "#maceken/kernel/records/record.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, TestNode } from "./harness.ts";
 
@@ -94,18 +82,9 @@ test("newer records, and those of before the first release: by the format that t
     endRecord(writer, beginRecord(writer), { ...head, format }, new RecordNames());
     return writer.copy();
   };
-  for (const format of [
-    undefined,
-    recordFormat,
-    partRecordFormat,
-    appendingRecordFormat,
-    kindsRecordFormat,
-    workRecordFormat,
-    historyRecordFormat,
-    keptCallsRecordFormat,
-  ])
+  for (const format of [undefined, 2, 3, 4, 5, 6, 7, recordFormat])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [keptCallsRecordFormat + 1, 1, 0])
+  for (const format of [recordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

@@ -61,7 +61,7 @@ export const growths: readonly Growth[] = [
     name: "sessions of clients that ask once",
     message: "counter/add",
     args: () => [],
-    key: (i) => ({ "maceken-session": `session${i} 1 0` }),
+    key: (i) => ({ "maceken-session": `session${i} 1 0`, accept: "application/json; maceken-at=p.1.0" }),
     most: 100_000,
     codes: ["MK_KEYS_FULL"],
   },

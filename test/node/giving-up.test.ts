@@ -55,7 +55,7 @@ test("browserClient: a backoff ends at the deadline", async (t) => {
   assert.ok(timers.mock.calls.every(({ arguments: [, ms] }) => ms! <= 40));
 });
 
-test("only a later call to the same service acknowledges a call that was given up", async () => {
+test("later calls do not acknowledge a call that was given up, but their stamps name it", async () => {
   const edge = await startEdge(({ method }) => (method === "hang" ? never() : { ok: true, value: null }));
   await assert.rejects(client<any>(`${edge.url}/desk`, { deadlineMs: 300 }).hang(), unreachable);
   await until("the call", () => edge.submitted.length === 1);
@@ -64,8 +64,9 @@ test("only a later call to the same service acknowledges a call that was given u
   const [givenUp, ...later] = edge.submitted.map(({ session }) => session!);
   assert.deepEqual(
     later.map(({ id, acknowledged }) => [id === givenUp!.id, acknowledged]),
-    [...[0, 1, 2].map((acknowledged) => [false, acknowledged]), [true, 1]],
+    [0, 1, 2, 3].map((acknowledged) => [false, acknowledged]),
   );
+  assert.ok(edge.submitted[4]!.stamp!.givenUp >= edge.submitted[0]!.stamp!.expiry);
 });
 
 test("however often calls are given up, a node keeps few answers and sessions, and the calls stay open for minutes", () => {
@@ -73,14 +74,14 @@ test("however often calls are given up, a node keeps few answers and sessions, a
   const kept = new Map<string, { last: number; acknowledged: number }>();
   const givenUp = new Map<string, { number: number; atMs: number }>();
   for (let nowMs = 0; nowMs < 300 * minuteMs; nowMs += 1_000) {
-    const session = sessions.choose(`/desks/${nowMs}`, nowMs);
+    const session = sessions.choose(nowMs);
     const { id, number, acknowledged } = session.head(session.begin());
     kept.set(id, { last: number, acknowledged });
     const earlier = givenUp.get(id);
     assert.ok(earlier === undefined || (acknowledged >= earlier.number && nowMs - earlier.atMs >= 10 * minuteMs));
     if (nowMs % 7_000 > 0) session.end(number);
     else {
-      sessions.giveUp(session, number, `/desks/${nowMs}`, nowMs);
+      sessions.giveUp(session, number, nowMs);
       givenUp.set(id, { number, atMs: nowMs });
     }
   }
@@ -90,26 +91,19 @@ test("however often calls are given up, a node keeps few answers and sessions, a
 
 test("a pause ends early if it keeps thousands of answers", () => {
   const sessions = new ClientSessions();
-  const session = sessions.choose("/desk", 0);
+  const session = sessions.choose(0);
   const first = session.begin();
   for (let count = 0; count < 6_000; count++) session.end(session.begin());
-  sessions.giveUp(session, first, "/desk", 1);
-  assert.equal(sessions.choose("/other", 2), session);
+  sessions.giveUp(session, first, 1);
+  assert.equal(sessions.choose(2), session);
   assert.equal(session.unacknowledged, 0);
-});
-
-test("a session with given-up calls to several services stays paused", () => {
-  const sessions = new ClientSessions();
-  const session = sessions.choose("/desk", 0);
-  for (const path of ["/desk", "/other", "/desk"]) sessions.giveUp(session, session.begin(), path, 1);
-  assert.notEqual(sessions.choose("/desk", 2), session);
 });
 
 for (const [path, header] of [
   ["the fast path", ""],
   ["Node's own server", "te: trailers\r\n"],
 ]) {
-  const request = `POST /desk/open HTTP/1.1\r\nhost: a\r\n${header}maceken-session: s 1 0\r\ncontent-type: application/json\r\ncontent-length: 3\r\n\r\n[7]`;
+  const request = `POST /desk/open HTTP/1.1\r\nhost: a\r\n${header}maceken-session: s 1 0\r\naccept: application/json; maceken-at=p.1.0\r\ncontent-type: application/json\r\ncontent-length: 3\r\n\r\n[7]`;
 
   test(`on ${path}, a call runs although its client has left during \`authenticate\``, async () => {
     const authenticate = async () => {

@@ -103,20 +103,6 @@ describe("the channel of a hand-over", { skip: process.platform === "win32" }, (
     assert.equal(answers.length, 3);
   });
 
-  test("the lines of sockets may interrupt another line at any byte, as they do in older releases", async (t) => {
-    const { accepted, messages } = await connectedEnds(t);
-    const request = { say: "request", text: "AAAA" };
-    const connection = { say: "connection", port: "services", listener: 0, sent: true };
-    const line = JSON.stringify(request);
-    const expected: Message[] = [];
-    for (let at = 0; at <= line.length; at++) {
-      accepted.write(`${line.slice(0, at)}${`${JSON.stringify(connection)}\n`.repeat(2)}${line.slice(at)}\n`);
-      expected.push(connection, connection, request);
-    }
-    await until("all lines have arrived", () => messages.length === expected.length);
-    assert.deepEqual(messages, expected);
-  });
-
   test("a line may be split inside a character", async (t) => {
     const { accepted, messages } = await connectedEnds(t);
     for (const byte of Buffer.from('{"say":"€😀"}\n')) {

@@ -327,7 +327,16 @@ test("while not ready everything is 503 with Retry-After, never a 4xx", async ()
 test("idempotency keys and sessions reach submit; malformed ones are 400", async () => {
   const edge = await startEdge();
   assert.equal((await post(edge, "/s/m", "[]", { ...json, "idempotency-key": "order 17" })).status, 200);
-  assert.equal((await post(edge, "/s/m", "[]", { ...json, [sessionHeader]: "abc 3 2" })).status, 200);
+  assert.equal(
+    (
+      await post(edge, "/s/m", "[]", {
+        ...json,
+        [sessionHeader]: "abc 3 2",
+        accept: "application/json; maceken-at=p.1.0",
+      })
+    ).status,
+    200,
+  );
   assert.equal((await post(edge, "/s/m", "[]", { ...json, "Idempotency-Key": "x".repeat(255) })).status, 200);
   assert.deepEqual(
     edge.submitted.map(({ key, session, via }) => ({ key: key?.slice(0, 10), session, via })),

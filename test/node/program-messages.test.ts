@@ -46,7 +46,11 @@ for (const parts of [undefined, 2])
     const { node, url: base } = await started(vault, { name: "vault", parts, http: anyPort });
     for (const id of ["a", "b", "c", "d"]) {
       assert.equal(await node.client("safes", { idempotencyKey: id })(id).fill(), 1);
-      const variants: Record<string, string>[] = [{}, { "idempotency-key": id }, { "maceken-session": "c1 1 0" }];
+      const variants: Record<string, string>[] = [
+        {},
+        { "idempotency-key": id },
+        { "maceken-session": "c1 1 0", accept: "application/json; maceken-at=p.1.0" },
+      ];
       for (const variant of variants) {
         const headers = { "content-type": "application/json", ...variant };
         const written = await fetch(`${base}/safes/${id}/fill`, { method: "POST", body: "[]", headers });

@@ -55,7 +55,7 @@ const skippedFields = new Set([
 ]);
 /** These collections have entries in a node that has no work. The search follows their entries. */
 const fixedCollections =
-  /^state\.(services|keyHistories|peerCalls|peerCalls\.\*\.(channels|past|past\.\*)|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|resends\.queues|effects\.(queues|fillOrder))$/;
+  /^state\.(services|fences|keyHistories|peerCalls|peerCalls\.\*\.(channels|past|past\.\*)|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|resends\.queues|effects\.(queues|fillOrder))$/;
 
 export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
   const { state, executor } = coreOf(kernel!);

@@ -122,7 +122,7 @@ export type Client = "key" | "session" | "http" | "once";
 export type Event =
   | ({ readonly op: "request"; readonly client: Client } & Message)
   /**
-   * A client makes these calls in one session, and gives up each when it makes the next, as the clients of earlier releases do. Each call is
+   * A client makes these calls in one session, and gives up each when it makes the next. Each call is
    * sent to one or two `parts`. After `repeatMs`, copies of all tries arrive that were delayed on their way.
    */
   | {

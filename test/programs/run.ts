@@ -370,10 +370,18 @@ class Run {
       const id = `${eventId}c${index}`;
       const number = ++this.#impatientCalls;
       const session = { id: "impatient", number, acknowledged: number - 1 };
+      const stamp = { process: "impatient", expiry: number, givenUp: number - 1 };
       const service = to.includes("/") ? nameOfPath(to.split("/")) : to;
       const send = (part: number, answered: (outcome: Outcome<unknown>) => void) => {
         const { isReady, process } = shop[part % shop.length]!;
-        const request = { service, method: via, args: [id, structuredClone(body)], via: "client", session } as const;
+        const request = {
+          service,
+          method: via,
+          args: [id, structuredClone(body)],
+          via: "client",
+          session,
+          stamp,
+        } as const;
         if (isReady) process!.scheduler.nextRound(() => process!.driver!.submit(request, answered, true));
       };
       const owner = to.split("/").slice(0, 2).join("/");

@@ -1,6 +1,5 @@
 /**
- * Goal: what a later version adds to the protocol reaches only peers that have said they skip what they do not know, and costs those nothing. Method: a
- * frame that no version knows, planted into the sender. Against a node of the first release: test/compatibility/nodes.long.test.ts.
+ * Goal: a node skips what a later version adds to the protocol. Method: a frame that no version knows, planted into the sender.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +7,7 @@ import { plantAddition } from "../lib/addition.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { appOf, Talker } from "../lib/services.ts";
 
-test("a frame that the peer does not know is sent to who skips it, and changes nothing there", (t) => {
+test("a frame that the peer does not know changes nothing there", (t) => {
   const addition = plantAddition();
   t.after(addition.remove);
   const test = new TestWorld();

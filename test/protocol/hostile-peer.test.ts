@@ -6,7 +6,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { writeArguments, writeMessageValue } from "#maceken/codec/message-writer.js";
-import { firstOptionalFrame, frameType, protocolVersion, type Hello } from "#maceken/protocol/frame.js";
+import {
+  firstOptionalFrame,
+  frameType,
+  fullPayloadFrame,
+  protocolVersion,
+  skipTestFrame,
+  type Hello,
+} from "#maceken/protocol/frame.js";
 import { encodeArguments, readPayload } from "#maceken/turn/state/payload.js";
 import { decodeArgumentValues } from "#maceken/node/http/http-protocol.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -55,6 +62,48 @@ function listening(): {
 }
 
 const closed = (effects: KernelEffect[]): boolean => effects.some((effect) => effect.kind === "close");
+
+describe("a peer of an earlier release", () => {
+  const transmitted = (effects: KernelEffect[]): Buffer =>
+    Buffer.concat(effects.flatMap((effect) => (effect.kind === "transmit" ? [effect.bytes] : [])));
+
+  it("is refused if it closes the connection at an unknown frame, and the messages for it stay", () => {
+    const { node, connect } = listening();
+    const beforeAnswer = Buffer.of(1, 0, 0, 0, skipTestFrame, 6, 0, 0, 0, frameType.message);
+    assert.ok(transmitted(connect(hello(), message(1))).includes(beforeAnswer));
+    const goodbye = written((writer) => {
+      writer.u8(frameType.goodbye);
+      writer.string("MK_FRAME_MALFORMED");
+      writer.string(`a connection sent something malformed: unknown frame type ${skipTestFrame}`);
+    });
+    const effects = [1, 2].flatMap(() => connect(hello({ released: 1 }), goodbye));
+    const codes = effects.flatMap((effect) => (effect.kind === "note" ? [effect.note.code] : []));
+    assert.deepEqual(codes, ["MK_RELEASE_TOO_OLD"]);
+    assert.equal(node.kernel.channels.get("peer")!.outbox.length, 1);
+  });
+
+  it("may send a payload with a flag, in a frame before its message", () => {
+    const { node, connect } = listening();
+    const payload = requestPayload("counter", "add", encodeArguments([7], "x"), 5);
+    const full = Uint8Array.of(fullPayloadFrame, 1, payload[0]! | 0x80, ...payload.subarray(1));
+    connect(
+      hello(),
+      acknowledge(0),
+      full,
+      message(1, requestPayload("#long.-name", "add", encodeArguments([], "x"), 5)),
+    );
+    assert.equal(node.value("counter.add", 0), 7);
+  });
+
+  it("gets a payload that was stored with that flag without it", () => {
+    const { node, connect } = listening();
+    connect(hello(), message(1));
+    const stored = node.kernel.channels.get("peer")!.outbox.payloadOf(1)!;
+    const plain = Buffer.of(frameType.message, 1, ...stored);
+    stored[0]! |= 0x80;
+    assert.ok(transmitted(connect(hello({ released: 1 }))).includes(plain));
+  });
+});
 
 describe("a hostile peer", () => {
   it("F25, F30: is closed on anything malformed, and changes nothing", () => {

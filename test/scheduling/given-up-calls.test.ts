@@ -172,30 +172,21 @@ test("a late call does not run again when the kernel has forgotten its turn", ()
   assert.equal(node.kernel.state.keys.size, 1);
 });
 
-// ---- later calls to the same owner, from clients before 0.9.0
-
-test("a late call that has waited in the node does not run after a call to its owner that acknowledges it", () => {
-  const node = new Tills();
-  node.call(`${seat("a", 1)}.book`, ["later"], { ...numbered(3), caller });
-  const send = (owner: string, number: number) =>
-    node.call(`${org(owner)}.book`, [owner], { session: { id: "c", number, acknowledged: 0 }, caller });
-  assert.deepEqual([send("a", 1), send("b", 2)], ["MK_KEY_REUSED", 1]);
-});
-
-test("nor does one that waits behind such a call", () => {
-  const node = new Tills();
-  node.enqueue(org("a"), "later", numbered(3));
-  node.enqueue(org("a"), "late", numbered(1));
-  node.call(`${org("b")}.book`, ["other"], numbered(2));
-  assert.equal(node.labels, "later other");
-});
-
 // ---- stamps
 
 /** A call of a process that has given up the calls with expiries up to `givenUp`. */
 const stamped = (expiry: number, givenUp = 0, process = "p") => ({
   key: `${process}${expiry}`,
   stamp: { process, expiry, givenUp },
+});
+
+test("a late call does not run after a call to its owner that was made when it had been given up", () => {
+  const node = new Tills();
+  const inSession = (number: number) => ({ ...numbered(number), stamp: stamped(number, number - 1).stamp });
+  node.enqueue(org("a"), "later", inSession(3));
+  node.enqueue(org("a"), "late", inSession(1));
+  node.call(`${org("b")}.book`, ["other"], inSession(2));
+  assert.equal(node.labels, "later other");
 });
 
 for (const method of ["book", "count", "refuse", "later", "guarded"])

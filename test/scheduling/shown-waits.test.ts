@@ -169,10 +169,8 @@ test("the messages of a peer are shown in their channel, and when they have left
   assert.equal(shownWaits(a.kernel), "");
 });
 
-test("the waits of parts are added, and a part of an older release is reported as missing from them", () => {
-  const older: BacklogReport = { queues: [], owners: [], isPartial: false };
+test("the waits of parts are added", () => {
   const wait = { input: "requests", reason: "read", count: 2 } as const;
-  const newer: BacklogReport = { ...older, inputs: [wait], lacksInputs: false };
-  assert.deepEqual(mergeBacklogs([newer, newer], 20), { ...newer, inputs: [{ ...wait, count: 4 }] });
-  assert.deepEqual(mergeBacklogs([older, newer], 20), { ...newer, lacksInputs: true });
+  const part: BacklogReport = { queues: [], owners: [], isPartial: false, inputs: [wait], lacksInputs: false };
+  assert.deepEqual(mergeBacklogs([part, part], 20), { ...part, inputs: [{ ...wait, count: 4 }] });
 });

@@ -16,7 +16,6 @@ import { app, client, effect, type Messages, peer, Service } from "#maceken/inde
 import { always, call, simulate, world } from "#maceken/sim/sim.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { valueInCode } from "#maceken/testing/value-in-code.js";
-import { fallbackFor, outcomePayload } from "#maceken/turn/state/payload.js";
 import type { Temporal as Types } from "temporal-polyfill";
 import { HeapHarness } from "../lib/heap-harness.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -51,12 +50,6 @@ test("a ZonedDateTime keeps its instant when the rules of its time zone have cha
 test("content that is not valid is refused", needsTemporal, () => {
   assert.throws(() => sent(contentOf("PlainDate", "soon")), /Temporal\.PlainDate\.from threw RangeError/);
   assert.throws(() => sent(Object.create(Temporal.PlainDate.prototype)), { code: "MK_VALUE_NOT_SENDABLE" });
-});
-
-test("an older peer gets a fallback", needsTemporal, () => {
-  const fallbackOf = (value: unknown) => fallbackFor(outcomePayload(1, { ok: true, value }, "it"));
-  assert.notEqual(fallbackOf({ days: samples() }), undefined);
-  assert.equal(fallbackOf({ day: new Date(0) }), undefined);
 });
 
 test("a generated test writes them as code", needsTemporal, () => {

@@ -104,7 +104,6 @@ export interface Counterexample {
   readonly criticalAt?: number;
   readonly closely?: true;
   readonly advice?: readonly string[];
-  /** Traces of version 0.2 and earlier do not have this field. */
   readonly refined?: Refinements;
 }
 
@@ -204,6 +203,14 @@ export function readTrace(text: string, name: string): TraceFile {
     );
   for (const [field, isRight] of Object.entries(fields))
     if (!isRight(value[field])) throw wrong(`\`${field}\` is missing or has a wrong value`);
+  if (value["refined"] === undefined)
+    throw new MaceKenError(
+      "MK_TRACE_INVALID",
+      `${name} is from a release before 0.3.0, which numbered the steps differently`,
+      {
+        remedy: "Run the check again, to get a new trace.",
+      },
+    );
   const trace = value as unknown as TraceFile;
   const count = trace.steps.length;
   if (count === 0) throw wrong("it has no steps");

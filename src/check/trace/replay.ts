@@ -7,16 +7,14 @@ import { membersOf } from "../../sim/world/members.ts";
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
-import type { Action } from "../world/actions.ts";
 import { AppModel, type ModelOptions } from "../world/app-model.ts";
-import { traceOf, digestOfAction } from "./trace.ts";
+import { traceOf } from "./trace.ts";
 import type { StepTaken } from "../tables/model.ts";
 import type { TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
-import { walkActions, walkChoosing } from "../search/trace-walk.ts";
+import { walkActions } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
-import { formatTarget } from "../../sim/world/format-values.ts";
 
 export interface Explored {
   readonly steps: readonly TraceStep[];
@@ -107,34 +105,25 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
 }
 
 function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: ModelOptions["from"]): Explorer {
-  const { persistence, faults, crashes, steps, circleFrom, property } = trace;
+  const { persistence, faults, crashes, refined, steps, circleFrom, property } = trace;
   const names = [...membersOf(definition.nodes).keys()];
   if (!isDeepStrictEqual(names, trace.nodes))
     throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
-  const isOld = trace.refined === undefined;
-  const refined = trace.refined ?? (trace.closely === true ? ({ order: true, time: true } as const) : {});
   const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
-  // Earlier versions numbered the actions differently, so their steps are found by description.
-  const taken = walkChoosing(model, steps[0]!.action, steps.length - 1, (possible, at) => {
-    const { action, node, digest, what } = steps[at + 1]!;
-    const isIt = (each: Action): boolean =>
-      each.node === node && isSameTurn(what, each.words) && digestOfAction(model, each) === digest;
-    return isOld && possible.some(isIt) ? possible.findIndex(isIt) : action;
-  });
+  const taken = walkActions(
+    model,
+    steps.map(({ action }) => action),
+  );
   const walked = taken.length === 0 ? [] : traceOf(model, taken);
   for (const [at, step] of steps.entries()) {
-    const difference =
-      walked[at] === undefined
-        ? "it is no longer possible"
-        : differenceOf(isOld ? { ...step, of: walked[at].of } : step, walked[at]);
+    const difference = walked[at] === undefined ? "it is no longer possible" : differenceOf(step, walked[at]);
     if (difference !== undefined)
       throw different(
         `step ${at} (${step.node === "" ? "" : `${step.node}: `}${step.what}) differs from the trace: ${difference}`,
       );
   }
   const last = taken.at(-1)!.state;
-  // A search now knows more about timers than an old trace can show.
-  if (circleFrom !== undefined && !isOld && !isDeepStrictEqual(last, taken[circleFrom]!.state))
+  if (circleFrom !== undefined && !isDeepStrictEqual(last, taken[circleFrom]!.state))
     throw different(`the state after step ${steps.length - 1} is no longer the same as after step ${circleFrom}`);
   // The violations of a generated deployment show only beside other runs, and the digests prove that this one ends alike.
   const isCompared = trace.deployed !== undefined && trace.scenario !== undefined;
@@ -175,25 +164,11 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
     if (isDeepStrictEqual(was[field], is[field])) continue;
     // Another version may describe the same change in other words.
     if (field === "changes" && was.digest === is.digest) continue;
-    // Traces of 0.3.0 and before show keys with their escapes.
-    if (field === "sent" && was.digest === is.digest && was.sent.some(({ what }) => what.includes(".-"))) continue;
-    if (field === "what" && isSameTurn(was.what, is.what)) continue;
     if (field === "digest") return "values that are too long to be shown have changed";
     if (field === "of") return `${was.of} turns were possible, now ${is.of}`;
     return `${words[field] ?? field} was ${shown(was[field])}, now ${shown(is[field])}`;
   }
   return undefined;
-}
-
-/** Traces of the first release describe the arrival of an answer as in `bank.onAnswer told true by shop`. */
-const firstReleaseWords = /^(\S+) told ([^]*) by (\S+|an effect)$/;
-
-function isSameTurn(was: string, is: string): boolean {
-  const isUnawaited = was.startsWith("an outcome ") && is.startsWith("the effect ");
-  const withPlainKey = was.replace(/^[^ (,]+/, formatTarget);
-  return (
-    was === is || withPlainKey === is || isUnawaited || was.replace(firstReleaseWords, "$1 gets $2 from $3") === is
-  );
 }
 
 const words: Partial<Record<keyof TraceStep, string>> = {

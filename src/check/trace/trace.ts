@@ -111,7 +111,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
   return trace;
 }
 
-export function digestOfAction(model: AppModel, { node, effect }: Pick<Action, "node" | "effect">): string {
+function digestOfAction(model: AppModel, { node, effect }: Pick<Action, "node" | "effect">): string {
   const { states } = model.nodes.find(({ name }) => name === node)!;
   const isSecond = (_: number, at: number): boolean => at % 2 === 1;
   return digestOf(

@@ -46,7 +46,7 @@ async function protectSegments(directory: string): Promise<void> {
   try {
     await callControl(directory, { command: "segments protect" }, answerTimeoutMs);
   } catch (error) {
-    // The node may hang, or be of a release that does not know the command. Open files still last longer than their names.
+    // The node may hang, or be of a release that is too old. Open files still last longer than their names.
     if (!(error instanceof MaceKenError)) throw error;
   }
 }

@@ -319,9 +319,8 @@ interface SnapshotAnswer {
   readonly done: boolean;
   /** Why the log cannot grow. The snapshot may then wait for ever, so the backup does without it. */
   readonly shortage?: string;
-  /** Earlier versions do not send this field. */
-  readonly keepsHistory?: boolean;
-  /** Set if the log keeps unused names of properties, and the node has looked for them. Earlier versions do not look. */
+  readonly keepsHistory: boolean;
+  /** Set if the log keeps unused names of properties, and the node has looked for them. */
   readonly searchesNames?: true;
 }
 

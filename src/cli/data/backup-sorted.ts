@@ -28,7 +28,7 @@ export async function flushSorted(disk: Disk, directories: readonly string[]): P
   const flush = async (directory: string): Promise<boolean> => {
     const status = (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
     if (status === undefined) return true;
-    // Any other node has nothing to flush, and may be of a version that does not know the command.
+    // Any other node has nothing to flush.
     if (status.kinds === undefined && !withLogErrors(() => disk.list(directory)).some(isSortedFile)) return true;
     try {
       for (let job: string | undefined; ; ) {

@@ -6,7 +6,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { lostMarks, rangeInMarkKey, type SortedFileId } from "../../base/sorted-files.ts";
-import { mayListSorted } from "../../kernel/kernel-loader.ts";
+import { mayListSorted } from "../../observe/log/long-log.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { sortedName } from "../../log/disk/file-names.ts";
 import type { SortedView } from "../../log/reading/live-entries.ts";
@@ -35,7 +35,7 @@ export interface ListingOptions {
 }
 
 /**
- * The files of the state after turn `upTo`. By default the state is loaded only if its format allows sorted files, because that needs as
+ * The files of the state after turn `upTo`. By default the state is loaded only if it may have sorted files, because that needs as
  * much memory as the node. `pinning` gets the files pinned as soon as the log has been read. Errors: those of `readDirectory`.
  */
 export function listedFilesOf(
@@ -45,8 +45,7 @@ export function listedFilesOf(
   const disk = pinning ?? new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, path);
   const log = new LogFollower(disk, directory, manifest.salt);
-  const [firstChunk] = log.chunks();
-  if (!alwaysLoads && !mayListSorted(firstChunk, log.entries())) return { files: [], deleted: new Set(), answers: [] };
+  if (!alwaysLoads && !mayListSorted(log)) return { files: [], deleted: new Set(), answers: [] };
   const read = readDirectory(path, upTo, pinning);
   if (pinning === undefined) read.sorted.close();
   const { state, executed: turn } = read.kernel.view;

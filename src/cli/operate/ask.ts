@@ -5,6 +5,7 @@
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { callControl, untilReached } from "../../node/operators/control-socket.ts";
+import { checkRelease } from "../../node/operators/release-check.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
@@ -140,14 +141,21 @@ type Send = (request: ControlRequest) => Promise<unknown>;
 function throughDatabase(log: string, node: string, inUse: MaceKenError): Send {
   return async (request) => {
     const { sendThroughDatabase } = await import("../../node/operators/database-commands.ts");
-    const delivery = await sendThroughDatabase(log, node, request).catch((error: unknown) => {
-      throw asUnknown(error, request);
-    });
-    if ("answer" in delivery) return delivery.answer;
+    let whyNotSent = "";
+    const send = async (asked: object): Promise<unknown> => {
+      const delivery = await sendThroughDatabase(log, node, asked).catch((error: unknown) => {
+        throw asUnknown(error, request);
+      });
+      if ("answer" in delivery) return delivery.answer;
+      whyNotSent = delivery.whyNotSent;
+      return undefined;
+    };
+    const answer = (await checkRelease(node, send)) ? await send(request) : undefined;
+    if (answer !== undefined) return answer;
     const { hostName } = await import("../../database/claim.ts");
     const { details } = inUse;
     const host = (details as { readonly host?: string } | undefined)?.host;
-    const why = `${inUse.message}, and \`${request.command}\` could not be sent through the database: ${delivery.whyNotSent}`;
+    const why = `${inUse.message}, and \`${request.command}\` could not be sent through the database: ${whyNotSent}`;
     if (host === hostName)
       throw new MaceKenError("MK_NODE_SILENT", `${node} cannot be asked: ${why}`, {
         details,

@@ -25,7 +25,6 @@ import { errorAsJson, printWarning } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { ask, type LoadedState, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import { CountProgress } from "./long-output.ts";
-import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 
 /** A part, or all of a node in one piece. */
@@ -244,9 +243,6 @@ export class AskedNode {
       (await part.ask<CommandAnswer<"path check">>({ command: "path check", path, needsOwner })).answer.problem;
     const problems = await askParts(this.parts, check, { concurrency: maxConcurrentParts });
     if (problems.every((problem) => typeof problem === "string")) printWarning(problems[0]!);
-    const isOld = problems.some((problem) => problem instanceof MaceKenError && problem.code === "MK_USAGE");
-    if (isOld && (path.endsWith("/") || typedSegments(path).length === 3))
-      printWarning("the node runs a release before 0.9.0, whose filters take only a kind or the whole path of a key");
   }
 
   /** Leaves out the IDs of parts that have failed. */
@@ -302,7 +298,6 @@ async function listPart<Entry extends { readonly id: EntryId }>(
       if (sleepers === undefined) break;
       onPage(sleepers);
       page = await send({ command, filter, afterKey: sleepers.afterKey });
-      requireFiltered({ filter }, page);
     }
     if (first["sleepers"] === undefined || loaded !== undefined) return first;
     // A key that has woken before the listing came to it is in the heap now.
@@ -328,20 +323,11 @@ export async function readAllPages<N extends ReadCommand>(
   let after: EntryId | undefined;
   for (;;) {
     const page = (await send({ ...request, after } as ControlRequest)) as Readonly<Record<string, unknown>>;
-    requireFiltered(args as ListOptions, page);
     const entries = page[listField] as (typeof pages)[number];
     pages.push(entries);
     if (page["more"] !== true) return { ...page, [listField]: pages.flat() } as CommandAnswer<N>;
     after = entries.at(-1)?.id ?? after;
   }
-}
-
-/** Errors: MK_USAGE if the node has ignored the filter. */
-function requireFiltered({ filter }: ListOptions, page: Readonly<Record<string, unknown>>): void {
-  if (filter === undefined || page["isFiltered"] === true) return;
-  throw new MaceKenError("MK_USAGE", "the node runs a release before 0.8.0, which has no filters", {
-    remedy: "Upgrade the node, or stop it and repeat the command.",
-  });
 }
 
 function partAt({ index, place }: PartLog): AskedPart {

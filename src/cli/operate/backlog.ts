@@ -1,7 +1,7 @@
 /** `maceken backlog`: shows how much work waits, for how long, for what, and whose it is. */
 import { span } from "../../base/span.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
-import { formatWaitReasons, missingInputsText } from "../../observe/format/wait-reasons.ts";
+import { formatWaitReasons } from "../../observe/format/wait-reasons.ts";
 import type { BacklogReport } from "../../observe/state/backlog.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -20,10 +20,7 @@ export const command: CommandSpec = {
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: {
     limit: { type: "number", max: 1_000, value: "N", help: "how many of the largest owners to show; default 20" },
-    json: {
-      type: "boolean",
-      help: "print JSON: `inputs`, `queues`, `owners`, `isPartial`, and `lacksInputs` for older releases",
-    },
+    json: { type: "boolean", help: "print JSON: `inputs`, `queues`, `owners` and `isPartial`" },
   },
   example: "maceken backlog ./shop-data",
   run: onNode(run),
@@ -32,19 +29,16 @@ export const command: CommandSpec = {
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const limit = input.numbers["limit"];
   const { answer, running } = await node.read("backlog", { limit: limit && Math.ceil(limit) });
-  const { inputs = [], lacksInputs = true } = answer;
-  const report = { ...answer, inputs, lacksInputs };
-  if (input.flags["json"] === true) await printJson({ ...report, ...runningField(running) });
-  else await print(backlogText(report));
+  if (input.flags["json"] === true) await printJson({ ...answer, ...runningField(running) });
+  else await print(backlogText(answer));
 }
 
-function backlogText(report: Required<BacklogReport>): string {
+function backlogText(report: BacklogReport): string {
   const rows = report.inputs.map(({ input, count, reason }) => [input, count, formatWaitReasons([reason])]);
   const sections: string[] = [];
   if (rows.length > 0) sections.push(table(["INPUT", "COUNT", "WAIT FOR"], rows));
   if (report.queues.length > 0) sections.push(queuesText(report));
   if (sections.length === 0) sections.push("nothing waits\n");
-  if (report.lacksInputs) sections.push(`${missingInputsText}\n`);
   return sections.join("\n");
 }
 

@@ -2,12 +2,10 @@
  * `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls, which
  * have not begun because a guard or an exclusive group holds them back.
  */
-import { MaceKenError } from "../../base/error.ts";
 import type { EntryId, InPart } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { type DeferredReport, deferredText } from "../../observe/state/deferred.ts";
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
-import type { SendOrder } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
@@ -99,10 +97,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   if (isCancel) noteDryRun(calls.count, "call", "cancelled");
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
   if (isJson) return printJsonItems(calls.drain());
-  const deferred =
-    ids.all.length > 0 || isCancel
-      ? []
-      : await deferredCalls(node, app, filter).catch((error) => ignoreRefusal(error) ?? []);
+  const deferred = ids.all.length > 0 || isCancel ? [] : await deferredCalls(node, app, filter);
   for (const batch of batchesOf(calls.drain())) await print(formatNames(batch.map(callText).join("")));
   if (deferred.length > 0) await print(formatNames(deferred.map(deferredText).join("")));
   else if (calls.count === 0) await print(`no suspended calls${filter === undefined ? "" : " match"}\n`);
@@ -120,7 +115,7 @@ async function cancel(
     node,
     targets,
     ({ id, idInKey }) => (typeof id === "number" && idInKey !== undefined ? [id, idInKey] : [id]),
-    (order, batch) => sendCancel(order, batch, filter),
+    (order, batch) => order<CancelAnswer>({ command: "calls cancel", ids: batch, filter }),
   );
   const { cancelled, ended, running } = result;
   const what = filter === undefined ? idsText(cancelled) : countText(cancelled.length, "call");
@@ -141,18 +136,6 @@ async function matchingCalls(node: AskedNode, filter: WorkFilter): Promise<Cance
   };
   await node.list<Call>("frames ls", add, { filter });
   return calls.filter(({ id, idInKey }) => typeof id === "string" || !asleep.has(idInKey));
-}
-
-/** A node of a release before 0.8.0 cancels one call for each request. */
-async function sendCancel(
-  order: SendOrder,
-  ids: readonly EntryId[],
-  filter: WorkFilter | undefined,
-): Promise<CancelAnswer> {
-  const answer = await order<CancelAnswer>({ command: "calls cancel", ids, filter }).catch(ignoreRefusal);
-  if (answer !== undefined) return answer;
-  const single = await order({ command: "frames cancel", id: ids[0]! }).catch(ignoreRefusal);
-  return { results: [single !== undefined] };
 }
 
 type Call = InPart<SuspendedCallReport<EntryId>>;
@@ -194,10 +177,4 @@ async function deferredCalls(
   filter: WorkFilter | undefined,
 ): Promise<readonly DeferredReport[]> {
   return (await node.read("deferred ls", { filter }, { app })).answer.deferred;
-}
-
-/** For a request that the node may refuse, as an earlier version does with a command that it does not know. */
-function ignoreRefusal(error: unknown): undefined {
-  if (error instanceof MaceKenError && error.code === "MK_USAGE") return undefined;
-  throw error;
 }

@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { ownersOfLogs } from "../../database/read-copy.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
+import { checkRelease } from "../../node/operators/release-check.ts";
 import { type CopyNeeds, withDirectory } from "../command/log-option.ts";
 import { ask, asUnknown, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import type { AskedPart } from "./asked-node.ts";
@@ -26,9 +27,11 @@ export async function partsWithLog(
     const forward = async (request: ControlRequest): Promise<unknown> => {
       const through = isElsewhere ? await (relay ??= firstToAnswer(local)) : undefined;
       if (through === undefined) return undefined;
-      return callControl(through, { command: "of part", part: index, request }).catch((error: unknown) => {
-        if (!hasCode(error, "MK_NODE_NOT_RUNNING") && !hasCode(error, "MK_HELD_BACK")) throw error;
-      });
+      const send = (asked: object): Promise<unknown> =>
+        callControl(through, { command: "of part", part: index, request: asked }).catch((error: unknown) => {
+          if (!hasCode(error, "MK_NODE_NOT_RUNNING") && !hasCode(error, "MK_HELD_BACK")) throw error;
+        });
+      return (await checkRelease(name, send)) ? send(request) : undefined;
     };
     return {
       index,

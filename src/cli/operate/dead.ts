@@ -118,7 +118,7 @@ async function act(
     node.assertListed({ ...ids, all: letters }, fit, "dead letter that can run again with the ID");
   }
   const request = {
-    command: whose.filter === undefined ? (`dead ${action}` as const) : (`dead ${action} matching` as const),
+    command: `dead ${action}`,
     ...whose,
     all: hasIds || name !== undefined ? undefined : true,
     skipsMissing: true,
@@ -220,7 +220,7 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
 /** Sends one part as many requests as its letters need, and adds up the answers. `total` letters were chosen. */
 async function operateOn(
   order: SendOrder,
-  request: ControlRequest<`dead ${"retry" | "drop"}${"" | " matching"}`>,
+  request: ControlRequest<`dead ${"retry" | "drop"}`>,
   ids: readonly number[],
   progress: CountProgress,
 ): Promise<DeadAnswer & { readonly total: number }> {
@@ -229,8 +229,7 @@ async function operateOn(
   const send = async (batch: LetterChoice): Promise<void> => {
     const answer = await order<DeadAnswer>({ ...request, ...batch });
     const { done, told = 0, missing = [], left = 0 } = answer;
-    // A node of a release before 0.8.0 has no cursor, and counts all the letters that cannot run in each answer.
-    const cannotRun = answer.cannotRun + (batch.after === undefined ? 0 : sum.cannotRun);
+    const cannotRun = answer.cannotRun + sum.cannotRun;
     total ||= done + cannotRun + missing.length + left;
     sum = {
       ...answer,

@@ -17,7 +17,6 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { dashboardsFileOf, missingAddress, nodesOption, readDashboards } from "../command/dashboards-file.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
-import { findInOlder } from "./find-older.ts";
 import { CountProgress } from "./long-output.ts";
 import { merged } from "../../observe/state/merged.ts";
 
@@ -83,7 +82,7 @@ async function findAtAll(dashboards: readonly NodeDashboard[], word: string, tim
   const searches = new Map<NodeDashboard, NonNullable<NodeResult["sleepers"]>>();
   const findAtOne = async (dashboard: NodeDashboard): Promise<NodeResult> => {
     for (;;) {
-      const result = await findAt(new DashboardLine(dashboard, timeoutMs), word, findInOlder);
+      const result = await findAt(new DashboardLine(dashboard, timeoutMs), word);
       const { sleepers } = result;
       const hasProgressed = sleepers !== undefined && sleepers.searched > (searches.get(dashboard)?.searched ?? 0);
       if (!hasProgressed) return result;

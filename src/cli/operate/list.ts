@@ -6,7 +6,7 @@ import { formatName } from "../../base/service-key.ts";
 import type { CommandAnswer } from "../../node/operators/command-table.ts";
 import { formatListState } from "../../observe/format/list-state.ts";
 import type { ListFigures } from "../../observe/state/key-figures.ts";
-import { requireSearched, type RowReport } from "../../observe/state/row-pages.ts";
+import { type RowReport } from "../../observe/state/row-pages.ts";
 import type { Sortable } from "../../service/list.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -98,7 +98,6 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
     input,
     async (after, limit) => {
       const { answer } = await node.read("list rows", { ...query, after, limit });
-      requireSearched(answer, query.search);
       figures = answer.list;
       return [answer.rows, answer.more];
     },

@@ -52,7 +52,6 @@ import { newIncarnation } from "../../node/process/random-name.ts";
 import { hashesOfProgram } from "../../node/process/program-hash.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import { parseConsent } from "../../executor/start/repeated-upgrade.ts";
-import { hasHadHistories } from "../../turn/state/formats.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;
@@ -244,7 +243,6 @@ function tryWith(
   const firstTurn = record && findTurn(readTurns(turn + 1, { turn: turn + 1, record }), turn + 1);
   const turnBefore = isRollback && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
-  const beginsHistories = error === null && app.kinds.hasHistories && !hasHadHistories(kernel.view.state);
   const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
   const comparedLists = error === null ? listsInPass(kernel.view, whyOnlyCompared) : [];
@@ -282,7 +280,7 @@ function tryWith(
       (peer) => indexOfPart(part, peer) === undefined,
     ),
     refused: error === null ? messages.refusedBy(kernel.view.state, peerAt, loader.findings.sleeperPlan) : [],
-    warnings: beginsHistories ? [...facts.warnings, firstHistoryWarning] : facts.warnings,
+    warnings: facts.warnings,
     notes: effects.flatMap((effect) =>
       effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
     ),
@@ -363,10 +361,3 @@ function messagesIn(records: Uint8Array, kernel: Kernel): UpgradeTrial["messages
     }
   return [...counts].map(([to, count]) => ({ to, count }));
 }
-
-const firstHistoryWarning: UpgradeWarning = {
-  kind: "history-format",
-  message:
-    "the first entry of a `history` raises the format of the data to 7, which MaceKen 0.7.0 refuses, so there is no rollback to that release",
-  remedy: "Take a backup first. Your own code can still be rolled back, also to a version without the option.",
-};

@@ -41,7 +41,7 @@ interface Copy {
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   // Part 0 comes last, because the other parts tell it which rows of global lists are erased.
   const { result, running } = await runJob(node, { command: "purge" }, "purging", node.parts.toReversed());
-  const { kept = {} } = result;
+  const kept = result.kept!;
   const inState = [...copiesInAnswers(kept), ...copiesInWork(kept), ...copiesInPauses(kept, locationWords(input))];
   const elsewhere = copiesElsewhere(result, input.values["log"] !== undefined);
   if (input.flags["json"] === true) return printJson({ copies: [...inState, ...elsewhere], ...runningField(running) });
@@ -55,18 +55,15 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   await print(`${lines.join("\n")}\n`);
 }
 
-/** A node of a release before 0.6.0 does not say whether it has answers, or how old they are. */
-function copiesInAnswers({ answers, answerFiles = 0, lastAnswerAt, keepAnswersMs }: Partial<KeptCopies>): Copy[] {
-  const timeAfter = (ms: number): string =>
-    new Date(Math.min((lastAnswerAt ?? Date.now()) + ms, latestDate)).toISOString();
+function copiesInAnswers({ answers, answerFiles, lastAnswerAt, keepAnswersMs }: KeptCopies): Copy[] {
+  const timeAfter = (ms: number): string => new Date(Math.min(lastAnswerAt + ms, latestDate)).toISOString();
   const expiry = keepAnswersMs === undefined ? undefined : { expiresAt: timeAfter(keepAnswersMs) };
   const until = expiry
     ? `until ${expiry.expiresAt} (--keep-answers)`
     : `until the node runs when --keep-answers (24 h by default) has passed since ${timeAfter(0)}`;
   const copies: Copy[] = [];
   if (answers !== 0) {
-    const count = answers === undefined ? "" : ` (${answers})`;
-    const what = `answers and refusals that are kept for repeated requests${count}, also of reads, with their idempotency keys and the ids of their users, ${until}`;
+    const what = `answers and refusals that are kept for repeated requests (${answers}), also of reads, with their idempotency keys and the ids of their users, ${until}`;
     copies.push({ where: "answers", what, ...expiry });
   }
   if (answerFiles > 0)
@@ -97,14 +94,14 @@ const workTexts: Record<Exclude<keyof KeptCounts, "answers" | "answerFiles">, (c
     `notes about inputs during which the process died (${count}), which name their keys, until the node is next stopped cleanly`,
 };
 
-function copiesInWork(kept: Partial<KeptCounts>): Copy[] {
+function copiesInWork(kept: KeptCounts): Copy[] {
   return Object.entries(workTexts).flatMap(([where, text]) => {
-    const count = kept[where as keyof KeptCounts] ?? 0;
+    const count = kept[where as keyof KeptCounts];
     return count === 0 ? [] : [{ where, what: text(count) }];
   });
 }
 
-function copiesInPauses({ pausedOwners = [], existingOwners }: Partial<KeptCopies>, location: string): Copy[] {
+function copiesInPauses({ pausedOwners, existingOwners }: KeptCopies, location: string): Copy[] {
   const existing = new Set(existingOwners);
   return pausedOwners
     .filter((owner) => !existing.has(owner))

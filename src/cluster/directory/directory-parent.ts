@@ -190,7 +190,6 @@ export class DirectoryParent {
     processes.mayGiveUp = false;
     const old: OldVersion = {
       isAlive: true,
-      movesTogether: true,
       canFinish: false,
       commit() {},
       take: (index) => this.#giveUpPart(index, earlier),

@@ -2,14 +2,14 @@
  * The handover between two parents (the processes that supervise the parts), for `--take-over` with `--data`. Each part
  * is handed over like any node, so the parents only pass on the ports: both accept connections until the new one is
  * done. Before the first part changes, the new parent says how its version is launched, so that the old one can finish
- * the deployment if the new one ends. Released versions use these messages too, and treat any unknown message as
- * "done".
+ * the deployment if the new one ends. Released versions use these messages too.
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { connectWithHandles, ReceivingChannel, SendingChannel } from "../../node/handover/handle-channel.ts";
+import { oldProcessTooOld } from "../../node/handover/conversation.ts";
 import { failedAfterTakeOver } from "../../node/handover/new-process.ts";
 import {
   controlLine,
@@ -40,11 +40,11 @@ const afterDeathMs = 500;
 type FromOldParent =
   /** These messages carry a handle. */
   | { readonly say: "listener" | "connection"; readonly port: HttpPort }
-  /** A parent of 0.3.0 names no protocol. `wantsReports` asks for "received" after "done", and for "leaving". */
+  /** `wantsReports` asks for "received" after "done", and for "leaving". Releases before 0.9.0 lack it. */
   | {
       readonly say: "ports";
       readonly addresses: HttpAddresses;
-      readonly childProtocol?: number;
+      readonly childProtocol: number;
       readonly wantsReports?: true;
     }
   /** The control socket itself sends this answer. */
@@ -53,7 +53,8 @@ type FromOldParent =
 type FromNewParent =
   | { readonly say: "commit"; readonly launch: Launch }
   | { readonly say: "take"; readonly index: number }
-  | { readonly say: "done"; readonly reports?: boolean }
+  /** Without `reports`, 0.9.0 would not wait for "received". */
+  | { readonly say: "done"; readonly reports: true }
   /** "leaving" says that the new parent ends without a failure. */
   | { readonly say: "received" | "leaving" };
 
@@ -112,7 +113,7 @@ async function handOver(directory: string, socket: Socket, old: OldParent): Prom
     else if (message.say === "done") {
       isDone = true;
       ports.close();
-      if (message.reports === true) channel.expectReceipt();
+      channel.expectReceipt();
       old.takenOver(given);
     }
   });
@@ -131,10 +132,9 @@ export class FormerParent implements OldVersion {
   readonly #listeners: (readonly [HttpPort, SocketHandle])[] = [];
   #addresses: HttpAddresses | undefined;
   #childProtocol: number | undefined;
-  #refusal: SentError | undefined;
-  #reports = false;
+  #refusal: MaceKenError | undefined;
 
-  /** Returns undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
+  /** Returns undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_RELEASE_TOO_OLD, MK_USAGE. */
   static async reach(directory: string, ports: SharedPorts): Promise<FormerParent | undefined> {
     if (!canPassSockets())
       throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
@@ -156,12 +156,15 @@ export class FormerParent implements OldVersion {
     this.#channel = new ReceivingChannel(socket, (message, handle) => {
       if (message.say === undefined) {
         // The parent may also answer that it runs another directory, of which this one is a copy.
-        this.#refusal = message.error;
+        this.#refusal = message.error && errorOfNode(message.error, "MK_TAKE_OVER_FAILED");
         if ("elsewhere" in message) this.#channel.close();
+      } else if (message.say === "ports" && message.wantsReports !== true) {
+        this.#refusal = oldProcessTooOld();
+        for (const [, listener] of this.#listeners.splice(0)) listener.close();
+        this.#channel.close();
       } else if (message.say === "ports") {
         this.#addresses = message.addresses;
         this.#childProtocol = message.childProtocol;
-        this.#reports = message.wantsReports === true;
       } else if (message.say === "listener") this.#listeners.push([message.port, handle!]);
       else {
         this.#channel.send({ say: "received" });
@@ -174,7 +177,7 @@ export class FormerParent implements OldVersion {
   async #awaitPorts(): Promise<FormerParent | undefined> {
     const untilMs = performance.now() + answerTimeoutMs;
     while (this.#addresses === undefined) {
-      if (this.#refusal !== undefined) throw errorOfNode(this.#refusal, "MK_TAKE_OVER_FAILED");
+      if (this.#refusal !== undefined) throw this.#refusal;
       if (!this.#channel.isOpen) return undefined;
       if (performance.now() > untilMs) throw failed("the process that runs it does not answer");
       await this.#channel.news(answerTimeoutMs);
@@ -189,10 +192,6 @@ export class FormerParent implements OldVersion {
 
   get isAlive(): boolean {
     return this.#channel.isOpen;
-  }
-
-  get movesTogether(): boolean {
-    return this.#childProtocol !== undefined;
   }
 
   get canFinish(): boolean {
@@ -226,14 +225,13 @@ export class FormerParent implements OldVersion {
 
   /** Tells the old parent to release the directory, and to end after its children. `takeLock` waits for the directory. */
   async done(takeLock: () => Promise<void>): Promise<void> {
-    this.#channel.send({ say: "done", reports: this.#reports });
+    this.#channel.send({ say: "done", reports: true });
     await takeLock();
-    if (this.#reports) this.#channel.send({ say: "received" });
+    this.#channel.send({ say: "received" });
   }
 
   /** Tells the old parent, if it is still there, that this one ends without a failure. */
   async leave(): Promise<void> {
-    if (!this.#reports) return;
     this.#channel.send({ say: "leaving" });
     await this.#channel.end();
   }

@@ -2,7 +2,7 @@
  * The parent, as a child that runs a part sees it: the child gets its connections from there, reports its state, and stops
  * when the parent says so or has ended. part-child.ts is the other side.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, releaseTooOld } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { DeploymentGate } from "../../node/handover/deployment-gate.ts";
 import type { HttpPort, NodeHttp } from "../../node/server/node-http.ts";
@@ -43,12 +43,18 @@ export function whenParentEnds(action: () => void): void {
   else action();
 }
 
-/** Reads the order (what the parent wants this process to do) from the environment, and begins its heartbeats. Errors: MK_FILES_CHANGED. */
+/** Reads the order (what the parent wants this process to do) from the environment, and begins its heartbeats. Errors: MK_FILES_CHANGED, MK_RELEASE_TOO_OLD. */
 export function takeOrder(): ChildOrder {
   const order = JSON.parse(process.env[orderVariable]!) as ChildOrder & { readonly protocol?: number };
   delete process.env[orderVariable];
   if (order.protocol !== childProtocol)
     throw new MaceKenError("MK_FILES_CHANGED", "the package maceken has been replaced since the node was started");
+  if (order.do === "run" && order.hasSpare === undefined)
+    throw releaseTooOld(
+      "the parent of this process",
+      "the package has been replaced since it started",
+      "Restart the node.",
+    );
   setInterval(sendHeartbeat, heartbeatMs).unref();
   return order;
 }
@@ -123,7 +129,7 @@ export class ParentLink {
     }, standbyPollMs);
   }
 
-  ready(part: ReadyPart, effectGrace: OwnEffects): void {
+  ready(part: Omit<ReadyPart, "effectGraceMs">, effectGrace: OwnEffects): void {
     this.#effectGrace = effectGrace;
     clearInterval(this.#following);
     sendHeartbeat();

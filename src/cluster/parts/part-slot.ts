@@ -54,7 +54,6 @@ export interface PartRun {
   hasTakenLog?: boolean;
   /** How long the first turn of the process took on a copy. */
   rehearsedMs: number;
-  knowsSettle?: boolean;
   /** Set when the process has become the owner. */
   ready?: ReadyPart;
   /** Whether the process has handed its part over, and forwards requests. */
@@ -187,7 +186,7 @@ export class PartSlot {
   /** Lets the new process ask the old one to settle its effects. */
   settle(): void {
     const run = this.run!;
-    run.stage = run.knowsSettle === true ? "settling" : "settled";
+    run.stage = "settling";
     run.child.send({ say: "settle" });
     this.#owner.changed();
   }
@@ -236,8 +235,7 @@ export class PartSlot {
   }
 
   #advance(run: PartRun, message: FromChild): void {
-    if (message.say === "loaded")
-      Object.assign(run, { rehearsedMs: message.rehearsedMs, knowsSettle: message.knowsSettle });
+    if (message.say === "loaded") run.rehearsedMs = message.rehearsedMs;
     switch (message.say) {
       case "loading":
       case "loaded":

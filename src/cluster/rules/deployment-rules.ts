@@ -26,8 +26,6 @@ export interface DeploymentView {
   readonly isOverdue: boolean;
   /** Whether a parent of the old version is alive, which runs the parts if the deployment fails. */
   readonly hasPredecessor: boolean;
-  /** Whether all parts may be paused at once. Under a parent of 0.3.0 they would refuse requests then. */
-  readonly movesTogether: boolean;
 }
 
 interface NewProcessState extends DeploymentView {
@@ -75,7 +73,7 @@ export const deploymentRules: readonly Rule<NewProcessState, DeploymentAction>[]
     reason: "an operator holds the deployment back",
   },
   {
-    when: ({ stage, isDecided, movesTogether }) => stage === "prepared" && (isDecided || !movesTogether),
+    when: ({ stage, isDecided }) => stage === "prepared" && isDecided,
     action: "commit",
     reason: "the part follows on its own, so that one that refuses holds up no other",
   },
@@ -121,22 +119,11 @@ export const deploymentRules: readonly Rule<NewProcessState, DeploymentAction>[]
     reason: "no part is paused while effects are finishing",
   },
   {
-    when: (now) => !now.movesTogether && !isNext(now),
-    action: "wait",
-    reason: "parts of 0.3.0 are paused one at a time",
-  },
-  {
     when: otherwise,
     action: "open",
     reason: "all parts are ready for their first turns",
   },
 ];
-
-function isNext({ pending, index }: NewProcessState): boolean {
-  const isAhead = ([other, stage]: [number, DeploymentStage]): boolean =>
-    stage === "pausing" || hasVoted(stage) || (stage === "settled" && other < index);
-  return ![...pending].some(isAhead);
-}
 
 export interface DeploymentStep {
   readonly index: number;

@@ -6,8 +6,6 @@ import type { PlacedPart } from "./placement.ts";
 /** The parent of the old version in a directory, as the new one knows it. */
 export interface OldParentState {
   readonly isAlive: boolean;
-  /** Whether all parts may be paused at once, which a parent of 0.3.0 does not support. */
-  readonly movesTogether: boolean;
   /** Whether the old parent runs the new version itself if the new parent ends halfway. */
   readonly canFinish: boolean;
 }
@@ -33,7 +31,6 @@ export function deploymentInDirectory(view: DirectoryView): Omit<DeploymentView,
     isDecided: hasCommitted || isRestart,
     isHeld,
     hasPredecessor: old?.isAlive === true,
-    movesTogether: old?.isAlive !== true || old.movesTogether,
   };
 }
 
@@ -67,6 +64,5 @@ export function deploymentAmong(
     isDecided: pending.length < parts.length,
     isHeld: sameVersion.some(({ isHolding }) => isHolding === true),
     hasPredecessor: older.length > 0,
-    movesTogether: older.every(({ stages }) => stages !== undefined),
   };
 }

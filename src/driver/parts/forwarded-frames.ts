@@ -16,7 +16,7 @@ import {
   rateMessageKinds,
   type Repetition,
 } from "../../kernel/contract/kernel-input.ts";
-import { frameType, forwardedFrame } from "../../protocol/frame.ts";
+import { forwardedFrame } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
@@ -37,7 +37,7 @@ export const forwardedKinds = {
   /** An operator's command, as JSON. */
   command: 3,
   answer: 4,
-  /** What this live query has read has changed. Version 0.3.0 sends 0, and takes any number, for all queries. */
+  /** What this live query has read has changed. */
   changed: 5,
   /**
    * The sender has received this many requests and commands on this connection, and ignores further ones until it sends
@@ -48,23 +48,23 @@ export const forwardedKinds = {
   left: 7,
   /**
    * The sender has received nothing from this part for this many checks of its failure detector (part-contact.ts). The
-   * indexes of the parts that it suspects follow. Version 0.3.0 ignores it.
+   * indexes of the parts that it suspects follow.
    */
   heartbeat: 8,
-  /** The sender no longer wants to hear of changes for this live query. Version 0.3.0 ignores it. */
+  /** The sender no longer wants to hear of changes for this live query. */
   unwatch: 9,
-  /** The sender answers each `leaving` with `leavingConfirmed`. The number is 0. Versions before 0.5.0 ignore it. */
+  /** The first frame: the sender answers each `leaving` with `leavingConfirmed`. The number is 0. */
   confirmsLeaving: 10,
   /** The sender has heard `leaving`, so no request follows until it hears `ready`. The number is 0. */
   leavingConfirmed: 11,
   /**
    * A provider has throttled an effect for this many ms, or with 0 the pause is over. The effect's name follows, and its lane or an
-   * empty string. Versions up to 0.5.0 ignore it.
+   * empty string.
    */
   throttled: 12,
-  /** A `RateMessage`. The number is its duration, and its kind and its effect follow. Versions up to 0.6.0 ignore it. */
+  /** A `RateMessage`. The number is its duration, and its kind and its effect follow. */
   rate: 13,
-  /** The turn of this live query has taken the milliseconds that follow. It precedes the answer. Versions up to 0.6.0 ignore it. */
+  /** The turn of this live query has taken the milliseconds that follow. It precedes the answer. */
   took: 14,
 } as const;
 
@@ -78,16 +78,15 @@ const flag = {
   caller: 64,
   trace: 128,
   effects: 256,
-  // The flags from here on add no bytes before the arguments, so a part of version 0.3.0 ignores them.
   mustBeKnown: 512,
   reportWaiting: 1024,
   /** The sender's app takes the service for the path of a kind. */
   path: 2048,
-  /** The sender reads the number in the frame `changed`, and sends `unwatch`. */
+  /** Set with `live`. Without it, 0.9.0 would not say which query has changed. */
   watches: 4096,
-  /** The positions of skipped arguments follow the arguments, where versions before 0.6.0 do not read. */
+  /** The positions of skipped arguments follow the arguments. */
   skipped: 8192,
-  /** The stamp follows those positions, where versions before 0.9.0 do not read. */
+  /** The stamp follows those positions. */
   stamp: 16384,
 } as const;
 
@@ -102,13 +101,6 @@ export function beginFrame(writer: Writer, kind: number, number: number): number
 
 export function endFrame(writer: Writer, at: number): void {
   writer.patchU32(at, writer.length - at - 4);
-}
-
-/** Writes a ping, which the kernel of any version answers at once. */
-export function writePing(writer: Writer): void {
-  const at = writer.leaveRoom(4);
-  writer.u8(frameType.ping);
-  endFrame(writer, at);
 }
 
 export function writeRateFrame(writer: Writer, { effect, kind, ms }: RateMessage): void {
@@ -168,8 +160,6 @@ export interface ReceivedRequest {
    * reverse. The request must not run, because `authenticate` has allowed it for that other key.
    */
   readonly isAmbiguous: boolean;
-  /** Whether the sender tells the changes of its live queries apart. */
-  readonly watchesEach: boolean;
 }
 
 /** `acceptsJson` validates the answer of a request that came as JSON. Throws DecodeError. */
@@ -207,7 +197,7 @@ export function readRequest(
     effects,
   };
   const isAmbiguous = ((flags & flag.path) !== 0) !== isPathIn(app, service);
-  return { request, isAmbiguous, watchesEach: (flags & flag.watches) !== 0 };
+  return { request, isAmbiguous };
 }
 
 function repetitionIn(flags: number): Repetition | undefined {

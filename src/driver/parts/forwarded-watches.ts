@@ -5,9 +5,6 @@
 import type { LiveRead } from "../../turn/state/live-reads.ts";
 import { forwardedKinds } from "./forwarded-frames.ts";
 
-/** In a frame `changed`, this number stands for all queries. */
-const allQueries = 0;
-
 export class ForwardedWatches {
   /** The queries that this part has asked. */
   readonly #asked = new Map<number, LiveRead>();
@@ -34,8 +31,8 @@ export class ForwardedWatches {
   }
 
   /** Without a number, all queries are notified. */
-  heardChange(number = allQueries): void {
-    for (const each of number === allQueries ? [...this.#asked.keys()] : [number]) {
+  heardChange(number?: number): void {
+    for (const each of number === undefined ? [...this.#asked.keys()] : [number]) {
       const read = this.#asked.get(each);
       this.#asked.delete(each);
       read?.notify();
@@ -44,13 +41,12 @@ export class ForwardedWatches {
 
   // ---- this part is asked
 
-  /** Unless `watchesEach`, the other part runs all its queries again after any change. */
-  serve(number: number, read: LiveRead, watchesEach: boolean): void {
+  serve(number: number, read: LiveRead): void {
     this.#served.set(number, read);
     this.#unanswered.set(number, read);
     read.onChange = () => {
       this.#served.delete(number);
-      this.#changed.add(watchesEach ? number : allQueries);
+      this.#changed.add(number);
     };
   }
 
@@ -69,7 +65,6 @@ export class ForwardedWatches {
   sendChanges(): void {
     if (this.#changed.size === 0) return;
     for (const number of this.#changed) this.#send(forwardedKinds.changed, number);
-    if (this.#changed.has(allQueries)) this.stopServing();
     this.#changed.clear();
   }
 

@@ -29,14 +29,12 @@ export class PartContact {
   failedChecks = 0;
   /** Whether any process of the part has taken requests from this one. */
   wasMet = false;
-  /** The process that was met last. Version 0.3.0 does not introduce itself. */
+  /** The process that was met last. */
   process: PartProcess | undefined;
   /** The parts that the other part suspects, according to its last heartbeat. */
   suspects: readonly number[] = [];
   /** Whether any frame has arrived since the last check. */
   isHeard = false;
-  /** Whether the other part's process sends heartbeats. Version 0.3.0 does not, and has to be pinged. */
-  sendsHeartbeats = false;
   /** The number of consecutive checks that found nothing received: at this part, and at the other one. */
   silentChecks = 0;
   #silentChecksThere = 0;
@@ -49,7 +47,6 @@ export class PartContact {
   met(process: PartProcess | undefined): void {
     this.process = process;
     this.wasMet = true;
-    this.sendsHeartbeats = false;
     this.suspects = [];
     this.heardHeartbeat(0);
   }

@@ -29,13 +29,13 @@ import { serviceOfFrame } from "../../turn/work/key-of-work.ts";
 import type { KeyIndexes } from "../../keys/life/key-indexes.ts";
 import type { StateSurvey } from "./state-survey.ts";
 import { validateEntries } from "../../service/message-table.ts";
-import { markNewNode } from "../../turn/state/formats.ts";
 import { repairOlderData } from "./older-data.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServices | undefined): void {
   const { part } = turn.ports;
-  markNewNode(turn.state);
+  touch(turn.state).usesFormatsOf = "0.4.0";
+  touch(turn.state).hasComparedCalls = true;
   if (part !== undefined) touch(turn.state).part = { index: part.index, count: part.count };
   if (keys !== undefined) {
     touch(turn.state).keyed = new Map();

@@ -10,7 +10,6 @@ import type { NodeState, WorkTables } from "../../turn/state/node-state.ts";
 import { settleEnded } from "../../keys/life/ending.ts";
 import { finishEntered } from "../../keys/life/finishing.ts";
 import type { KeyedServices } from "../../keys/life/keyed-services.ts";
-import { raiseFormat } from "../../turn/state/formats.ts";
 import { scheduleErasure, scheduleListPass, scheduleUpgrade } from "../../keys/life/upkeep.ts";
 import { adoptPromises } from "../../turn/work/key-of-work.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
@@ -28,8 +27,6 @@ export function beginKeys(
   storeKinds(state, keys.kinds);
   if (keys.isUndivided && state.isUndivided !== true) touch(state).isUndivided = true;
   else if (!keys.isUndivided && state.isUndivided === true) delete touch(state).isUndivided;
-  // An older release would change keys without their rows.
-  if (keys.kinds.lists.size > 0) raiseFormat(state);
   keys.lists.review.declare(turn, changesOf);
   if (changesOf === undefined) return;
   // The damaged file may have been replaced.
@@ -111,7 +108,7 @@ export function finishKeys(turn: ActiveTurn, keys: KeyedServices, heap: Heap, su
     dead: withChanged(state.dead, suspects.dead),
   });
   finishEntered(turn, indexes, heap);
-  // An earlier release may have run in between, and have finished the calls of ended keys.
+  // A release before 0.4.0 may have run last on these data, and have finished the calls of ended keys.
   if (state.ended !== undefined) indexes.work.addUncommitted();
   for (const [service, { name }] of [...(state.ended ?? [])]) settleEnded(turn, indexes, name, service);
   keys.lists.review.finish(turn);

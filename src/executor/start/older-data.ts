@@ -1,6 +1,6 @@
 /**
- * The repairs of data that older releases have written, in the first turn of a process (birth-and-restart.ts). They run at every start,
- * because an older release may have run in between. docs/internals/releases.md lists the other code that exists for older releases.
+ * The repairs of data that older releases have written, in the first turn of a process (birth-and-restart.ts). The data do not say which
+ * release ran last, so each repair looks for its own traces at every start, and changes nothing if there are none.
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import { addEndedKey, endedOfOldReleases, isUnlisted } from "../../keys/life/ending.ts";
@@ -47,6 +47,8 @@ const repairs: readonly Repair[] = [
   { upTo: "0.9.0", at: "beforeNewFields", run: distrustOpenCalls },
   // It did not detect deadlocks.
   { upTo: "0.4.0", at: "beforeRestarted", run: endOldDeadlocks },
+  // It wrote the oldest format of records that the state allowed.
+  { upTo: "0.9.0", at: "beforeNewFields", run: requireNewestFormat },
 ];
 
 export function repairOlderData(point: Point, data: OlderData): void {
@@ -112,6 +114,10 @@ function adoptMismatchStubs({ turn: { state } }: OlderData): void {
 function distrustOpenCalls({ turn: { state } }: OlderData): void {
   if (state.peerCalls === undefined || state.outline === undefined) return;
   if (!new LastOutline(state).hasTrackedOpenCalls) forgetOpenCalls(state);
+}
+
+function requireNewestFormat({ turn: { state } }: OlderData): void {
+  if (state.hasComparedCalls === undefined) touch(state).hasComparedCalls = true;
 }
 
 function endOldDeadlocks({ turn }: OlderData): void {

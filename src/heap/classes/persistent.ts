@@ -42,8 +42,7 @@ import { registerContent } from "./encoded-values.ts";
  *
  * For Yjs, Automerge and xstate, store their own forms: `encodeStateAsUpdate`, `save` and `getPersistedSnapshot`. Each new version of an
  * immutable collection is stored whole, so use a Map for a large one. Do not compare a library's values by identity: after a restart,
- * `duration === Duration.zero` of effect is false. A node of version 0.1.0 receives such values as plain objects, so update the receivers
- * first.
+ * `duration === Duration.zero` of effect is false.
  * @example
  * persistent(URL, {
  *   encode: (url) => url.href,

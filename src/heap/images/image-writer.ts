@@ -9,7 +9,6 @@
  */
 import { assert } from "../../base/assert.ts";
 import { errorNumber, typedArrayNumber, viewLength } from "../../codec/built-in.ts";
-import { noteAddress } from "../../codec/newer-content.ts";
 import { writePrimitive } from "../../codec/primitive.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
@@ -153,8 +152,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       return this.writeReference(content, idOf(content));
     }
     if (!this.isShared(object)) this.loadBytes += refBytes;
-    // A long name is not cached, so that each turn that writes it is noted.
-    lastRef = noteAddress(address) ? undefined : object;
+    lastRef = object;
     lastSlot = undefined;
     this.#writeRef(address);
   }

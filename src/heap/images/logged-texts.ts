@@ -20,8 +20,6 @@ interface Texts {
 }
 
 export class LoggedTexts {
-  /** Whether the current patch has an appended string. */
-  wasUsed = false;
   #ofObjects: WeakMap<object, Texts> | undefined;
   /** The object whose changes are being written. */
   #object: object | undefined;
@@ -72,7 +70,6 @@ export class LoggedTexts {
     texts?.set(slot, value);
     // `startsWith` compares character by character, which takes ten times as long.
     if (before === undefined || value.slice(0, before.length) !== before) return undefined;
-    this.wasUsed = true;
     writer.u8(tag.appended);
     writer.uint(before.length);
     writer.string(value.slice(before.length));

@@ -63,8 +63,6 @@ export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWrite
   #madeCount = 0;
   readonly largestGrowth = new LargestGrowth();
   readonly texts = new LoggedTexts();
-  /** Whether the log's format lets a patch have only what was appended to a string. */
-  mayAppend = false;
   /** Whether the patch has met a new error, and whether errors that cannot be stored get copies (error-copies.ts). */
   hasError = false;
   copiesErrors = false;
@@ -98,7 +96,7 @@ export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWrite
     this.#watcher = logged.watcher;
     this.#mayBeForgotten = logged.mayHaveForgotten;
     this.#mayBeStale = logged.stale.size > 0;
-    this.hasError = this.texts.wasUsed = false;
+    this.hasError = false;
     writer.u8(root === undefined ? 0 : 1);
     if (root !== undefined) this.writeSlot(root);
     for (let i = 0; i < dirty.count; i++)
@@ -146,7 +144,7 @@ export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWrite
     }
     const isWhole = this.#mayBeStale && this.heap.logged.stale.has(object);
     if (isWhole) this.texts.forget(object);
-    if (this.mayAppend) this.texts.enter(object, id, shape);
+    this.texts.enter(object, id, shape);
     if (isWhole || redefined || !this.#writeUsual(object, id, shape)) {
       if (isWhole || !this.#writeChanges(object, id, before, shape)) this.#writeWhole(object, id, shape);
     }

@@ -3,7 +3,7 @@
  * An effect with `markStarts` gets a durable mark before its first try (write-ahead), so one without a mark has not run.
  *
  * That conclusion is only right while every process has written the marks, on this very log. So each start notes itself in
- * the state. If the next one finds another note than it expects, an older release has run in between or the data were
+ * the state. If the next one finds another note than it expects, a process has run without the marks or the data were
  * restored, and all effects up to then may have run.
  */
 import { touch } from "../../heap/changes/barrier.ts";

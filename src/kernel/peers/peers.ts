@@ -8,13 +8,14 @@
  * something to send.
  */
 import { assert } from "../../base/assert.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, releaseTooOld } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { indexOfPart, partsDiffer } from "../../base/part.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { DecodeError, Reader } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import {
+  failsSkipTest,
   fateFrame,
   firstOptionalFrame,
   frameType,
@@ -30,7 +31,7 @@ import {
 } from "../../protocol/frame.ts";
 import { maxTraceLength } from "../../protocol/message-traces.ts";
 import { frameOverheadBytes, Session } from "../../protocol/session.ts";
-import { fallbackFor, fateAt, withFate } from "../../turn/state/payload.ts";
+import { fateAt, withFate } from "../../turn/state/payload.ts";
 import { Dialling } from "./dialling.ts";
 import { InboxPressure } from "./inbox-pressure.ts";
 import { Introductions, type IntroductionPorts } from "./introductions.ts";
@@ -58,6 +59,8 @@ const greetingTimeoutMs = 10_000;
 const movedAfterMs = 900;
 /** Requests from outside and their answers travel between parts, and may be longer than messages. */
 const partFrameBytes = 2 ** 31 - 1;
+/** These refusals outlast a greeting, because only sending the message again shows whether they still hold. */
+const refusalsOfMessages: ReadonlySet<string | undefined> = new Set(["MK_TOO_LARGE", "MK_RELEASE_TOO_OLD"]);
 
 /** Whether this node can talk to a peer, as far as it knows. */
 export type Reach =
@@ -121,7 +124,7 @@ export class Peers {
 
   opened(connection: number, dialled: string | undefined, key: string): void {
     assert((key === "") === (this.#kernel.options.peering.key === ""), "all connections prove a key, or none does");
-    const session = new Session(connection, dialled, key, this.#now(), { fateAt, fallbackFor });
+    const session = new Session(connection, dialled, key, this.#now(), fateAt);
     this.#sessions.set(connection, session);
     this.hasWork = true;
     this.#watched.add(session);
@@ -260,11 +263,7 @@ export class Peers {
     const { channel } = session;
     if (channel === undefined || type === frameType.hello || type === frameType.goodbye)
       return this.#outsideChannel(session, type, reader);
-    if (session.peerSkips === "unknown") {
-      this.#touchSession(session);
-      session.peerSkips = announcesSkip(type, reader) ? "yes" : "no";
-      if (session.peerSkips === "yes") return;
-    }
+    if (announcesSkip(type, reader)) return;
     if (type !== frameType.rest) this.#refused.delete(channel.peer);
     this.#channelFrame(session, channel, type, reader);
   }
@@ -284,6 +283,7 @@ export class Peers {
       const message = reader.string();
       reader.expectEnd();
       const peer = session.peer ?? "a peer";
+      if (failsSkipTest(code, message)) throw releaseTooOld(peer, "its messages wait in the outbox");
       if (this.#refused.get(peer) !== code)
         this.#kernel.note({
           level: "warn",
@@ -487,9 +487,7 @@ export class Peers {
       this.#watched.add(session);
     }
     this.#open.set(peer, session);
-    // A refusal because of a message that is too long is remembered: only sending that message again shows whether it
-    // fits now.
-    if (this.#refused.get(peer) !== "MK_TOO_LARGE") this.#refused.delete(peer);
+    if (!refusalsOfMessages.has(this.#refused.get(peer))) this.#refused.delete(peer);
     if (session.dialled === undefined || !this.#dialling.wasOnlyResting(peer)) this.#mayHaveStarted(peer);
     this.#dialling.met(peer);
     if (session.dialled === undefined && part === undefined && this.#dialling.canDial(peer)) this.#mayRest.add(session);

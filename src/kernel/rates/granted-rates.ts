@@ -166,7 +166,7 @@ export class GrantedRates {
   }
 }
 
-/** Release 0.6.0 uses its slices without a reservation. It is taken to have used the last one if it has left calls of the effect. */
+/** Data of 0.6.0 have no reservation for a slice. The last one counts as used if they have calls of the effect. */
 function firstStateOf(state: NodeState, effect: string): StoredRate {
   const hasCalls = hasPendingEffect(state, effect);
   return { promisedUntil: -Infinity, sliceStartAt: -Infinity, isSliceReserved: hasCalls, grants: [] };

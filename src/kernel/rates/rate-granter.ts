@@ -2,7 +2,7 @@
  * Part 0's side of a granted rate: a sliding-window log of the starts of all parts, which it grants in the order of their requests.
  *
  * A part may also start a try in its time slice, at most once in a period. So each part counts as one start, unless it has promised
- * to leave its slices unused (a lease). No failure detector is needed: a part that is down, hangs or runs an older release promises nothing.
+ * to leave its slices unused (a lease). No failure detector is needed: a part that is down or hangs promises nothing.
  */
 import { assert } from "../../base/assert.ts";
 import type { Rate } from "../../service/effect.ts";

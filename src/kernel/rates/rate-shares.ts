@@ -26,7 +26,7 @@ export interface TimeSlices {
 
 /**
  * A whole period lies between the end of a slice and the beginning of the one that comes `count` slices later, so the length of the
- * slices costs about a tenth of the rate. Parts of release 0.6.0 compute the same slices, so they must not change.
+ * slices costs about a tenth of the rate. Parts of other releases compute the same slices, so they must not change.
  */
 export function slicesOf({ count, perMs }: Rate, part: NodePart): TimeSlices {
   const lengthMs = Math.ceil(Math.min(perMs, Math.max(perMs / 10, minSliceMs)));

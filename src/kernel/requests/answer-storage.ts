@@ -24,7 +24,6 @@ import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
-import { mayUseNewFormats } from "../../turn/state/formats.ts";
 
 export interface AnswerLimits {
   /**
@@ -90,7 +89,7 @@ export class AnswerStorage {
     const state = this.#ports.state();
     const { answers, keys } = state;
     this.#lastFile = answers?.lastFile ?? 0;
-    const mayHaveLongValues = !mayUseNewFormats(state);
+    const mayHaveLongValues = state.usesFormatsOf === undefined;
     if (!mayHaveLongValues && (answers?.memoryBytes ?? 0) === 0) return;
     for (const [key, entry] of keys) {
       if (typeof entry.answer === "object") this.#inMemory.push(key);

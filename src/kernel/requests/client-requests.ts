@@ -149,7 +149,7 @@ export class ClientRequests {
     if (request.session === undefined) return;
     // A forwarded request has a negative number, and one with a caller has waited for `authenticate`.
     const hasWaited = request.request < 0 || request.caller !== undefined;
-    this.lateCalls.add(request.session, this.#app.ownerOf(request.service), this.#ports.state, hasWaited);
+    this.lateCalls.add(request.session, this.#ports.state, hasWaited);
   }
 
   /** Called only when it is the request's turn, so that its earlier tries have run. */
@@ -191,7 +191,7 @@ export class ClientRequests {
       // A session that was silent for too long has been forgotten. It continues from the number that the client gives.
       const known = state.sessions.get(id)?.acknowledged ?? acknowledged;
       isLate = number <= known;
-      if (isLate && !this.lateCalls.mayRun(key, number))
+      if (isLate && !this.lateCalls.mayRun(key))
         return (
           this.#refuseFenced(request, state) ??
           refuse("MK_KEY_REUSED", "this request of the session was already answered and acknowledged", false)

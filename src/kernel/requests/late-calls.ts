@@ -1,7 +1,7 @@
 /**
  * Decides which calls of a session may run although their number is acknowledged (K10). A client also acknowledges a call that it has given
  * up, and the request that carries this acknowledgement can overtake that call inside the node. Such a *late* call still runs, once. It
- * does not if it reaches the node only after its acknowledgement, or if a call to the same owner that acknowledges it has had a turn.
+ * does not if it reaches the node only after its acknowledgement, or if a later call has raised a fence against it (turn/state/fences.ts).
  *
  * The acknowledgement itself takes effect at once, so a call that waits keeps no answers of its session in memory. Nothing here is stored:
  * the next process refuses every number that is acknowledged.
@@ -13,18 +13,7 @@ import type { ExternalRequest } from "../contract/kernel-input.ts";
 
 type CallNumber = NonNullable<ExternalRequest["session"]>;
 
-/** The calls of one session that wait for one owner. */
-interface OwnerCalls {
-  readonly owner: string;
-  count: number;
-  /** The highest number that a call to this owner has acknowledged in its turn. */
-  passedUpTo: number;
-}
-
 interface WaitingCall {
-  readonly ofOwner: OwnerCalls;
-  /** As its first try has said. */
-  readonly acknowledged: number;
   tries: number;
   /** Whether the call had not run when a try arrived, and no try has had a turn since. */
   mayRun: boolean;
@@ -35,8 +24,7 @@ interface NumberRange {
   readonly id: string;
   readonly first: number;
   readonly last: number;
-  /** The call that has had the turn. */
-  readonly call?: WaitingCall;
+  readonly hadTurn?: true;
 }
 
 /** A call whose range has been dropped is refused. */
@@ -45,8 +33,6 @@ const maxRanges = 8_192;
 export class LateCalls {
   /** The calls that wait for their turns in this kernel, by their keys. The limits of waiting requests bound it. */
   readonly #waiting = new Map<string, WaitingCall>();
-  /** By `ID OWNER`, while one of the calls waits. */
-  readonly #byOwner = new Map<string, OwnerCalls>();
   /**
    * The latest ranges, for the calls that wait where this kernel cannot see them. The oldest are dropped first, so the turn of a late
    * call is remembered for longer than the range that has let it run.
@@ -60,47 +46,33 @@ export class LateCalls {
   }
 
   /** `hasWaited`: the try has spent time elsewhere in the node, where its acknowledgement may have passed it. */
-  add({ id, number, acknowledged }: CallNumber, owner: string, state: NodeState, hasWaited: boolean): void {
+  add({ id, number }: CallNumber, state: NodeState, hasWaited: boolean): void {
     this.#keepsRanges ||= hasWaited;
     const key = sessionKey(id, number);
-    const call = this.#waiting.get(key) ?? { ofOwner: this.#join(id, owner), acknowledged, tries: 0, mayRun: false };
+    const call = this.#waiting.get(key) ?? { tries: 0, mayRun: false };
     this.#waiting.set(key, call);
     call.tries++;
     if (state.keys.has(key)) return;
     const isAcknowledged = number <= (state.sessions.get(id)?.acknowledged ?? 0);
-    call.mayRun ||= !isAcknowledged || (hasWaited && this.#wasSkipped(id, number, owner));
-  }
-
-  #join(id: string, owner: string): OwnerCalls {
-    const name = `${id} ${owner}`;
-    const calls = this.#byOwner.get(name) ?? { owner, count: 0, passedUpTo: 0 };
-    this.#byOwner.set(name, calls);
-    calls.count++;
-    return calls;
+    call.mayRun ||= !isAcknowledged || (hasWaited && this.#wasSkipped(id, number));
   }
 
   /** For a call that waits. */
-  mayRun(key: string, number: number): boolean {
-    const { mayRun, ofOwner } = this.#waiting.get(key)!;
-    return mayRun && number > ofOwner.passedUpTo;
+  mayRun(key: string): boolean {
+    return this.#waiting.get(key)!.mayRun;
   }
 
   /** Call it for each request that stops waiting. */
   remove(key: string | null, hadTurn: boolean): void {
     if (key === null || !isSessionKey(key)) return;
     const call = this.#waiting.get(key)!;
-    const { ofOwner } = call;
-    const { id, number } = parseSessionKey(key);
     call.tries--;
-    if (call.tries === 0) {
-      this.#waiting.delete(key);
-      ofOwner.count--;
-      if (ofOwner.count === 0) this.#byOwner.delete(`${id} ${ofOwner.owner}`);
-    }
+    if (call.tries === 0) this.#waiting.delete(key);
     if (!hadTurn) return;
     call.mayRun = false;
-    ofOwner.passedUpTo = Math.max(ofOwner.passedUpTo, call.acknowledged);
-    if (this.#keepsRanges) this.#remember({ id, first: number, last: number, call });
+    if (!this.#keepsRanges) return;
+    const { id, number } = parseSessionKey(key);
+    this.#remember({ id, first: number, last: number, hadTurn });
   }
 
   /** Call it before each turn that may store the acknowledgement. What it notes stays true if that turn is undone. */
@@ -123,10 +95,10 @@ export class LateCalls {
     this.#recentRanges.push(range);
   }
 
-  #wasSkipped(id: string, number: number, owner: string): boolean {
-    const ofSession = [...this.#recentRanges].filter((each) => each.id === id);
-    if (ofSession.some(({ call }) => call?.ofOwner.owner === owner && number <= call.acknowledged)) return false;
-    const ranges = ofSession.filter(({ first, last }) => first <= number && number <= last);
-    return ranges.length > 0 && ranges.every(({ call }) => call === undefined);
+  #wasSkipped(id: string, number: number): boolean {
+    const ranges = [...this.#recentRanges].filter(
+      (each) => each.id === id && each.first <= number && number <= each.last,
+    );
+    return ranges.length > 0 && !ranges.some(({ hadTurn }) => hadTurn);
   }
 }

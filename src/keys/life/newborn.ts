@@ -1,7 +1,6 @@
 /** Decides whether a message may make its key, and whether the key is kept at the end of that turn. If it is not, the whole turn is undone. */
 import { MaceKenError } from "../../base/error.ts";
-import { isName } from "../../base/address.ts";
-import { formatName, isPathName } from "../../base/service-key.ts";
+import { formatName } from "../../base/service-key.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf, requireEntry } from "../../service/message-table.ts";
@@ -10,7 +9,6 @@ import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import type { EnteredKey, NewKey } from "../../turn/current/entered-keys.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
 import { shellWord } from "../../base/visible-text.ts";
-import { isFormatRaised, raiseFormat } from "../../turn/state/formats.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
 
@@ -35,7 +33,6 @@ export function requireCreating(type: ServiceClass, request: RequestMessage): vo
 
 export function addKey({ state, outputs }: ActiveTurn, name: string, service: object): void {
   state.keyed!.set(name, service);
-  if (!isFormatRaised(state) && (isPathName(name) || !isName(name))) raiseFormat(state);
   if (state.pausedOwners?.has(name) !== true) return;
   const owner = formatName(name);
   outputs.note({

@@ -4,7 +4,7 @@
  * durable, takes turns with all other inputs, and needs nothing of the kernel.
  *
  * Erasing and rebuilding each have their own message. So neither waits for the other, and a list function that crashes the process until its
- * message is a dead letter stops no erasure. Comparisons have a third one, which pauses. Releases before 0.7.0 drop it.
+ * message is a dead letter stops no erasure. Comparisons have a third one, which pauses.
  */
 import { upkeepService } from "../../base/service-key.ts";
 import { failNextCalls, type PeerLoss } from "../../turn/work/lost-peer.ts";

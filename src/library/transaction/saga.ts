@@ -148,7 +148,7 @@ export interface Saga {
  *   step if an answer later shows that it was done. `details.silent` of the error names these nodes.
  * - A step that failed without having changed or sent anything is not undone, and its dead letter cannot be retried.
  * - If a step failed and may have left something, `undo` is sent too: if its handler changed or sent something before an
- *   `await`, after `MK_PEER_LOST`, and after any failure of a handler on a node older than version 0.4.0. In these cases
+ *   `await`, and after `MK_PEER_LOST`. In these cases
  *   `undo` must reverse only what was done.
  * - A step that throws a `Rejection` is not undone: it must itself undo what it did before an `await`.
  * @example

@@ -19,9 +19,9 @@ interface StoredStamp extends SliceIdentities {
   /** An earlier release changes the list's source without its stamp, which then no longer counts. */
   readonly source: string;
   readonly isUnique: boolean;
-  /** The hash of the program that ran last. Version 0.6.0 drops it, so its own runs count as a change. Without a stamp, only this is stored. */
+  /** The hash of the program that ran last. Absent if 0.6.0 ran last, which counts as a change. Without a stamp, only this is stored. */
   readonly program?: string;
-  /** The hash of that program's helpers. Releases before 0.8.0 drop it. */
+  /** The hash of that program's helpers. Absent if a release before 0.8.0 ran last. */
   readonly helpers?: string;
   /** The rules by which that program has folded words. Absent for 1. */
   readonly searchVersion?: number;

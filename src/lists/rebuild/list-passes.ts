@@ -46,8 +46,7 @@ export class ListPasses {
     touch(stored).rebuild = {
       reason,
       after: "",
-      // For an upgrade, 0.5.0 keeps a rebuild that has made no progress. This entry makes it start a new one, without `outdated`.
-      ahead: new Map(outdated === "group" ? [] : [["", ""]]),
+      ahead: new Map(),
       ...(outdated !== "group" && { outdated }),
       groupGeneration: nextGeneration(turn.state),
       ...(slice === "row" && outdated === "order" && { continuesOrder: orderOf(stored.rebuild)! }),

@@ -24,7 +24,7 @@ export interface PositionAge {
   readonly computedIn?: number | undefined;
 }
 
-/** It is older than any list. Provisional positions have it too, so that 0.5.0, which cannot check them, refuses them. */
+/** It is older than any list. Provisional positions have it too. */
 const outdatedGeneration = -1;
 
 export function currentGeneration(state: NodeState): number {

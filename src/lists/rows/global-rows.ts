@@ -2,7 +2,7 @@
  * Global lists in a node in parts. Each part stores the rows of its own keys, and replicates them to part 0, where the named
  * services read them. Rows travel as messages of the turn that changed them, so they arrive once and in order (K3, K4).
  *
- * A turn sends one message for each key and list, so its rows have no limit, and a part 0 that runs 0.4.0 can read them. All but the last
+ * A turn sends one message for each key and list, so its rows have no limit. All but the last
  * say that more follow. Part 0 holds them back until it has the last, so no reader sees half of a turn.
  *
  * A part that rebuilds a list sends `begin`, all its rows, and `end`. Part 0 asks for that whenever it starts without a
@@ -28,7 +28,7 @@ import { listTopic } from "./batches.ts";
 export type CopyMessage =
   | readonly [method: "begin", id: string, part: number, source: string, keepsRows?: boolean]
   | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined, hasMore?: true]
-  // A part that runs 0.4.0 does not say whether its rebuild has moved a row. Before 0.6.0, no part repeats its source or names the groups.
+  // A message that 0.4.0 has left in an outbox lacks `hasMoved`, and one of 0.5.0 the source and the groups.
   | readonly [
       method: "end",
       id: string,
@@ -43,16 +43,6 @@ type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
 
 /** The messages that each turn sends when it commits. Only then is it known which rows are the last. */
 const unsent = new WeakMap<ActiveTurn, CopyMessage[]>();
-
-/**
- * Ends the `source` of a copy while it has rows that are held back. Version 0.4.0 would never apply them. If it takes the node back at
- * that moment, it finds a copy of another function, and asks for all rows again.
- */
-const pendingMark = " pending";
-
-function sourceOf(copy: ListCopy | undefined): string | undefined {
-  return copy?.source.replace(pendingMark, "");
-}
 
 /** Whether this part sends the rows of the list to part 0. */
 export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boolean {
@@ -133,10 +123,7 @@ function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, ro
   if (hasMore === true) {
     const copy = lists.get(id)?.copies?.get(part);
     if (copy === undefined) return;
-    if (copy.pending === undefined) {
-      touch(copy).pending = [];
-      touch(copy).source = sourceOf(copy) + pendingMark;
-    }
+    if (copy.pending === undefined) touch(copy).pending = [];
     touch(copy.pending!).push([name, rows]);
     return;
   }
@@ -145,7 +132,6 @@ function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, ro
     if (copy?.pending === undefined) continue;
     for (const held of copy.pending) applyRows(turn, store, ["rows", heldId, part, ...held]);
     delete touch(copy).pending;
-    touch(copy).source = sourceOf(copy)!;
   }
   applyRows(turn, store, ["rows", id, part, name, rows]);
 }
@@ -186,17 +172,19 @@ export function startWithEmptyCopies(state: NodeState, list: StoredList): void {
 
 /** In the first turn of a process: the list's function has another text, but returns the same rows. So its copies stay valid. */
 export function adoptSource(turn: ActiveTurn, id: string, list: StoredList, source: string): void {
-  for (const copy of list.copies?.values() ?? [])
-    if (sourceOf(copy) === list.source) touch(copy).source = copy.source.replace(list.source, source);
+  for (const copy of list.copies?.values() ?? []) if (copy.source === list.source) touch(copy).source = source;
   touch(list).source = source;
   // Part 0 may have got a `begin` with the former source after its own start. A rebuild that goes on sends the new one at its end.
   if (isReplicated(turn.state, list) && list.rebuild === undefined)
     sendToFirstPart(turn, ["end", id, turn.state.part!.index, false, source]);
 }
 
-/** In the first turn of a process: notes the parts whose copy is missing, or was made by another function. */
+/**
+ * In the first turn of a process: notes the parts whose copy is missing, or was made by another function. A copy counts as such if a
+ * release up to 0.9.0 has stored it with rows that are held back, because it has marked the source.
+ */
 export function planRequests(state: NodeState, list: StoredList): void {
-  const parts = otherParts(state, list).filter((part) => sourceOf(list.copies?.get(part)) !== list.source);
+  const parts = otherParts(state, list).filter((part) => list.copies?.get(part)?.source !== list.source);
   if (parts.length === 0) return;
   const written = touch(list);
   written.copies ??= new Map();
@@ -216,6 +204,6 @@ function requestRows(turn: ActiveTurn, id: string, part: number): void {
 export function incompleteParts(state: NodeState, list: StoredList): number[] {
   return otherParts(state, list).filter((part) => {
     const copy = list.copies?.get(part);
-    return copy?.isComplete !== true || sourceOf(copy) !== list.source;
+    return copy?.isComplete !== true || copy.source !== list.source;
   });
 }

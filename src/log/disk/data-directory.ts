@@ -7,13 +7,13 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { closeFile, DiskError, pathIn, type Disk, readWholeFile, writeWholeFile } from "./disk.ts";
-import { isLogFile, isSortedFile } from "./file-names.ts";
+import { isLogFile } from "./file-names.ts";
 import { damaged, remedyFor, withLogErrors } from "./log-error.ts";
 import {
   decodeManifest,
   encodeManifest,
   manifestFormat,
-  sortedManifestFormat,
+  oldestManifestFormat,
   manifestName,
   unfinishedName,
   type Manifest,
@@ -77,28 +77,21 @@ export function readManifest(disk: Disk, path: string): Manifest | null {
     if (disk.kind(manifestPath) === null) return null;
     const { format, manifest } = decodeManifest(disk, readWholeFile(disk, manifestPath));
     if (manifest !== null) return manifest;
-    const isNewer = format > sortedManifestFormat;
-    const expected = isNewer ? sortedManifestFormat : manifestFormat;
+    const isNewer = format > manifestFormat;
+    const expected = isNewer ? manifestFormat : oldestManifestFormat;
     const known = isNewer ? `newer than ${expected}, the latest` : `older than ${expected}, the earliest`;
-    const what = `${path} has format ${format}, which is ${known} that this version writes`;
+    const what = `${path} has format ${format}, which is ${known} that this version reads`;
     throw new MaceKenError("MK_DIRECTORY_FORMAT", what, { details: { format, expected } });
   });
 }
 
-/** Replaces the manifest as a whole; durable on return. Sorted files in the directory raise its format. Throws DiskErrors. */
+/** Replaces the manifest as a whole, in the newest format; durable on return. Throws DiskErrors. */
 export function writeManifest(disk: Disk, path: string, manifest: Manifest): void {
   const temporary = pathIn(path, temporaryName);
   if (disk.kind(temporary) !== null) disk.unlink(temporary);
-  const format = disk.list(path).some(isSortedFile) ? sortedManifestFormat : manifest.format;
-  writeWholeFile(disk, temporary, [encodeManifest(disk, { ...manifest, format })]);
+  writeWholeFile(disk, temporary, [encodeManifest(disk, { ...manifest, format: manifestFormat })]);
   disk.rename(temporary, pathIn(path, manifestName));
   disk.syncDirectoryNow(path);
-}
-
-/** Call it after a sorted file was created, and before a record lists it. Blocks for two syncs, but only for the first file. */
-export function raiseFormatForSorted(disk: Disk, path: string): void {
-  const manifest = readManifest(disk, path);
-  if (manifest?.format === manifestFormat) writeManifest(disk, path, manifest);
 }
 
 /**
@@ -163,11 +156,12 @@ export class DataDirectory {
 
   /**
    * Call this at each start once the first record is durable: from then on an empty log counts as damage, and a restore
-   * is complete. Blocks for two syncs, but only at the first start of a new or restored directory.
+   * is complete. Blocks for two syncs, but only at the first start of a new, restored or older directory.
    */
   markBorn(): void {
     const { restoredAs, ...rest } = this.#manifest;
-    if (!rest.born || restoredAs !== undefined) this.#replace({ ...rest, born: true });
+    if (!rest.born || restoredAs !== undefined || rest.format < manifestFormat)
+      this.#replace({ ...rest, format: manifestFormat, born: true });
   }
 
   /** Replaces the data that the room `node/` stores in the manifest; durable on return. */

@@ -1,10 +1,10 @@
 /**
- * The lock that belongs to the machine, and the only one that version 0.1.0 knows. It is a listening socket that is named
+ * The lock that belongs to the machine. It is a listening socket that is named
  * by device and inode of the directory, so that every path to the directory leads to the same lock. The directory stays
  * open meanwhile. Otherwise a new directory could get the inode of a deleted one, and would seem to be locked.
  *
  * On macOS and the BSDs that socket is a file in the temporary directory, which processes may not share. There the lock is also a
- * `flock` on the directory, and the socket keeps out the versions before 0.4.0.
+ * `flock` on the directory, and the socket shows its owner without taking it.
  */
 import { statSync, unlinkSync } from "node:fs";
 import type { Server } from "node:net";

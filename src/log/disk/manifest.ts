@@ -8,12 +8,9 @@ import type { Disk } from "./disk.ts";
 import { damaged } from "./log-error.ts";
 
 export const manifestName = "maceken.manifest";
-export const manifestFormat = 1;
-/**
- * The format of a directory that has had a sorted file. The lines are the same. The number makes every command of an older release refuse the
- * directory, whose `backup` would otherwise succeed without the sleeping keys.
- */
-export const sortedManifestFormat = 2;
+export const manifestFormat = 2;
+/** Its lines are the same. */
+export const oldestManifestFormat = 1;
 /** Marks a directory while a backup or a restore copies files into it. The manifest comes last. */
 export const unfinishedName = "maceken.unfinished";
 
@@ -68,7 +65,7 @@ export function decodeManifest(disk: Disk, bytes: Uint8Array): { format: number;
   const lines = body.split("\n");
   const format = Number(field(lines, 1, "format"));
   if (lines[0] !== title || !Number.isSafeInteger(format)) throw damaged(manifestName, 0, "it is not a manifest");
-  if (format !== manifestFormat && format !== sortedManifestFormat) return { format, manifest: null };
+  if (format < oldestManifestFormat || format > manifestFormat) return { format, manifest: null };
   const manifest: Manifest = {
     format,
     name: decodeURIComponent(field(lines, 2, "name")),

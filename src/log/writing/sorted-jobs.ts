@@ -8,7 +8,6 @@
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
-import { raiseFormatForSorted } from "../disk/data-directory.ts";
 import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { listLogFiles, sortedName } from "../disk/file-names.ts";
@@ -205,7 +204,6 @@ export class SortedJobs {
     this.#requireSpace(job);
     const file = this.#disk.create(job.path);
     job.open = { file, steps: this.#writeFile(job, file) };
-    raiseFormatForSorted(this.#disk, this.#options.directory);
   }
 
   *#writeFile(job: Job, file: DiskFile): Generator<void, SortedFileSize> {

@@ -2,10 +2,9 @@
  * Chooses the session for each call of `client()`. All clients of a process share the sessions for one address, so a client that is made for
  * a single call also acknowledges the answers to earlier calls, and the node need not keep them.
  *
- * A call that was given up may still wait for its turn, and a node of 0.7.0 drops it once its number is acknowledged. Acknowledgements are
- * cumulative, so its session is *paused*, and further calls use another one. The session continues later, because the node would otherwise
- * keep its answers for a day. It continues at once for a further call to the same service, which the given-up call must not follow. Nodes
- * before 0.9.0 ignore stamps (codec/call-stamp.ts), and learn that only from the acknowledgement.
+ * A call that was given up may still be on its way, as through a take-over, and is dropped if its acknowledgement gets there first.
+ * Acknowledgements are cumulative, so its session is *paused*, and further calls use another one. The session continues later, because the
+ * node would otherwise keep its answers for a day.
  */
 import { performance } from "node:perf_hooks";
 import { randomName } from "../process/random-name.ts";
@@ -28,8 +27,6 @@ export class CallSession extends CallNumbers {
 interface Pause {
   readonly untilMs: number;
   readonly givenUp: number[];
-  /** The path of the service that those calls were for. Undefined if they were for several. */
-  readonly path: string | undefined;
   /** How many calls of the session were unacknowledged when the pause began. */
   readonly calls: number;
 }
@@ -47,30 +44,29 @@ export class ClientSessions {
   }
 
   /** The session for the next call. */
-  choose(path: string, nowMs: number): CallSession {
-    const session = this.#resumeOne(path, nowMs) ?? this.#lastReady(nowMs);
+  choose(nowMs: number): CallSession {
+    const session = this.#resumeOne(nowMs) ?? this.#lastReady(nowMs);
     session.usedAtMs = nowMs;
     this.#usedAtMs = nowMs;
     return session;
   }
 
   /** Replaces `end` for a call that may still wait at the node. */
-  giveUp(session: CallSession, number: number, path: string, nowMs: number): void {
+  giveUp(session: CallSession, number: number, nowMs: number): void {
     this.#ready = this.#ready.filter((each) => each !== session);
     const earlier = this.#paused.get(session);
     const givenUp = earlier?.givenUp ?? [];
     const calls = earlier?.calls ?? session.unacknowledged;
-    const sharedPath = earlier === undefined || earlier.path === path ? path : undefined;
     givenUp.push(number);
     if (earlier === undefined) this.#pausedCalls += calls;
     this.#paused.delete(session);
-    this.#paused.set(session, { untilMs: nowMs + pauseMs, givenUp, path: sharedPath, calls });
+    this.#paused.set(session, { untilMs: nowMs + pauseMs, givenUp, calls });
   }
 
   /** One for each call, because that call carries the session's acknowledgement to the node. */
-  #resumeOne(nextPath: string, nowMs: number): CallSession | undefined {
-    for (const [session, { untilMs, givenUp, path, calls }] of this.#paused) {
-      if (nowMs < untilMs && this.#pausedCalls <= maxPausedCalls && path !== nextPath) continue;
+  #resumeOne(nowMs: number): CallSession | undefined {
+    for (const [session, { untilMs, givenUp, calls }] of this.#paused) {
+      if (nowMs < untilMs && this.#pausedCalls <= maxPausedCalls) break;
       this.#paused.delete(session);
       this.#pausedCalls -= calls;
       if (nowMs - session.usedAtMs > sessionIdleMs) continue;

@@ -129,7 +129,7 @@ export function client<T, Read = never>(
         }));
       const answered =
         idempotencyKey === undefined
-          ? inSession(origin.origin, path, ask, tries)
+          ? inSession(origin.origin, ask, tries)
           : ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
       const outcome = await answered.finally(() => {
         if (tries.mayStillWait) stamp.giveUp();
@@ -191,14 +191,14 @@ function parseTarget(url: string): { readonly origin: URL; readonly path: string
 }
 
 /** Numbers the call, so that the node recognises it when it is sent again. */
-async function inSession(address: string, path: string, ask: Ask, tries: CallTries): Promise<Outcome<unknown>> {
+async function inSession(address: string, ask: Ask, tries: CallTries): Promise<Outcome<unknown>> {
   const sessions = sessionsWith(address);
-  const session = sessions.choose(path, performance.now());
+  const session = sessions.choose(performance.now());
   const number = session.begin();
   try {
     return await ask(() => ({ [sessionHeader]: formatSession(session.head(number)) }));
   } finally {
-    if (tries.mayStillWait) sessions.giveUp(session, number, path, performance.now());
+    if (tries.mayStillWait) sessions.giveUp(session, number, performance.now());
     else session.end(number);
   }
 }

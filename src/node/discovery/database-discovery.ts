@@ -40,7 +40,7 @@ export const discoveryTable = `CREATE TABLE IF NOT EXISTS maceken_places (
 
 /**
  * A machine's further addresses are in a second row, whose `node` has this suffix and whose `host` lists them with spaces. A new column would need
- * rights that a node's role may lack. Nodes of 0.3.0 never read that row.
+ * rights that a node's role may lack.
  */
 const othersSuffix = " others";
 

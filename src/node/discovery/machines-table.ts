@@ -45,7 +45,7 @@ export interface MachineState {
   readonly isLeaving: boolean;
   /** Whether the machine has --take-back, and some parts still have a higher version. */
   readonly takesBack: boolean;
-  /** The stage of each process that takes part in a deployment, by part. A machine of 0.3.0 has no such field. */
+  /** The stage of each process that takes part in a deployment, by part. Absent in a row that 0.3.0 has stored. */
   readonly stages?: Readonly<Record<number, DeploymentStage>>;
   /** Whether the machine has --hold, and has not been told to continue. */
   readonly isHolding?: boolean;

@@ -27,7 +27,7 @@ export function ownAddresses(known: string | undefined, list = networkInterfaces
 }
 
 export interface PublishedHost {
-  /** The only address that nodes of 0.3.0 dial. */
+  /** The address that peers dial first. */
   readonly host: string;
   /** Further addresses of the machine. The node listens on them too, unless `host` is loopback: then they only identify the machine. */
   readonly others: readonly string[];

@@ -22,7 +22,7 @@
  * The parts of a node go through these steps together (deployment-gate.ts). So an old part may be left with a "request"
  * for another part that was already paused, and gives it to its new process.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, releaseTooOld } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
@@ -62,10 +62,10 @@ export type FromNew =
   | {
       readonly say: "begun";
       readonly http: HttpAddresses;
-      readonly takesRequests?: true;
-      readonly saysServing?: boolean;
-      /** Whether the new process sends the reports that the old one has asked for with `wantsReports`. */
-      readonly reports?: boolean;
+      readonly saysServing: boolean;
+      /** 0.9.0 sends no "request" without the first, and expects no "received" or "leaving" without the second. */
+      readonly takesRequests: true;
+      readonly reports: true;
     }
   /** The program's server reads requests. It is sent if both processes have such a server. */
   | { readonly say: "serving" }
@@ -91,10 +91,10 @@ export type FromOld =
       readonly http: HttpAddresses;
       readonly takenOver: readonly number[];
       /** Whether the node runs in the program's own server. */
-      readonly hasServer?: boolean;
+      readonly hasServer: boolean;
       /** Whether that server has a handler for requests, and not only for WebSockets. */
-      readonly hasRequestHandler?: boolean;
-      /** Asks for "received" when the new process has the listeners, and for "leaving". */
+      readonly hasRequestHandler: boolean;
+      /** Asks for "received" when the new process has the listeners, and for "leaving". Releases before 0.9.0 lack it. */
       readonly wantsReports?: true;
       /** Offers the step "settle", which takes up to this long. */
       readonly effectGraceMs?: number | undefined;
@@ -137,6 +137,13 @@ export function requestMessage(request: number, asked: OutsideRequest, app: AppD
   return { say: "request", request, bytes: base64Of(writer.view()) };
 }
 
+/** The old process goes on when the channel closes. It can hand over to 0.9.0, which can hand over to this release. */
+export function oldProcessTooOld(): MaceKenError {
+  const remedy =
+    "Take the node over with MaceKen 0.9.0 first. Or start this process with `--wait` instead of `--take-over`, and then stop the old one.";
+  return releaseTooOld("the process that has the node", "it is not taken over, and goes on", remedy);
+}
+
 /** Says "begun", and later "serving" if the old process waits for that. */
 export function sayBegun(
   send: (message: FromNew) => void,
@@ -144,13 +151,13 @@ export function sayBegun(
   { server }: RequestTaker,
   old: Extract<FromOld, { say: "read" }> | undefined,
 ): void {
-  const serving = old?.hasServer ? server?.serving(old.hasRequestHandler === true) : undefined;
+  const serving = old?.hasServer ? server?.serving(old.hasRequestHandler) : undefined;
   send({
     say: "begun",
     http,
     takesRequests: true,
     saysServing: serving !== undefined,
-    reports: old?.wantsReports === true,
+    reports: true,
   });
   void serving?.then(() => send({ say: "serving" }));
 }
@@ -159,10 +166,9 @@ export function sayBegun(
 export async function endConversation(
   channel: LineChannel<FromNew, FromOld>,
   node: RequestTaker | undefined,
-  old: Extract<FromOld, { say: "read" }> | undefined,
 ): Promise<void> {
   if (node === undefined) return channel.close();
-  if (node.hasEndedCleanly && old?.wantsReports) channel.send({ say: "leaving" });
+  if (node.hasEndedCleanly) channel.send({ say: "leaving" });
   await channel.end();
 }
 

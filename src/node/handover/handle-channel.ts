@@ -29,11 +29,6 @@ export class ReceivingChannel<Sent extends object, Received extends object> exte
     super(socket, (message: Carrying<Received>) => onMessage(message, message.sent ? arrived.shift() : undefined));
     onHandleReceived(socket, (handle) => arrived.push(handle));
   }
-
-  /** Releases up to 0.8.0 may write the line of a handle into the middle of a long line. */
-  protected override startOfMessage(line: string): number {
-    return line.endsWith(',"sent":true}') ? line.lastIndexOf('{"say":') : 0;
-  }
 }
 
 /** The side of the old process. */

@@ -41,18 +41,12 @@ export class LineChannel<Sent extends object, Received extends object> {
 
   /** Returns undefined if the line is damaged. Both processes then act as if the other one had gone. */
   #parse(line: string): Received | undefined {
-    const start = this.startOfMessage(line);
-    this.#text = line.slice(0, start);
+    this.#text = "";
     try {
-      return JSON.parse(line.slice(start)) as Received;
+      return JSON.parse(line) as Received;
     } catch {
       return undefined;
     }
-  }
-
-  /** Returns where the message begins that ends this line. The text before it is continued by the next line. */
-  protected startOfMessage(_line: string): number {
-    return 0;
   }
 
   /** Resolves when something has arrived or the channel has closed, at the latest after `timeoutMs`. */

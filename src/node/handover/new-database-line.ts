@@ -20,6 +20,7 @@ import {
   type FromNew,
   type FromOld,
   type HandedRequest,
+  oldProcessTooOld,
   type RequestTaker,
   runHanded,
   sayBegun,
@@ -91,6 +92,9 @@ export class OwnerLine {
       const { code, message: text, remedy } = message.error;
       if (code === "MK_TAKE_OVER_REFUSED") this.#refusal = new MaceKenError(code, text, { remedy });
       else this.#noteNotYet(text);
+    } else if (message.say === "read" && message.wantsReports !== true) {
+      this.#refusal = oldProcessTooOld();
+      channel.close();
     } else if (message.say === "read") {
       this.#channel = channel;
       this.#phase = "read";
@@ -145,7 +149,7 @@ export class OwnerLine {
     this.#channel.send({ say: "end", rehearsedMs, http, reversibleVersion });
   }
 
-  /** Resolves after this time, or when the owner has sent a message. Errors: MK_TAKE_OVER_REFUSED. */
+  /** Resolves after this time, or when the owner has sent a message. Errors: MK_TAKE_OVER_REFUSED, MK_RELEASE_TOO_OLD. */
   async pause(timeoutMs: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, this.#phase === "ended" ? 0 : timeoutMs);
@@ -176,6 +180,6 @@ export class OwnerLine {
 
   async close(): Promise<void> {
     void this.#server?.then((server) => server?.close());
-    if (this.#channel !== undefined) await endConversation(this.#channel, this.#node, this.#read);
+    if (this.#channel !== undefined) await endConversation(this.#channel, this.#node);
   }
 }

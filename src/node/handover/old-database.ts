@@ -13,7 +13,7 @@ import { isLoopback, showHostPort } from "../../transport/addresses.ts";
 import { LineChannel } from "./line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import type { Begun, FromNew, FromOld } from "./conversation.ts";
+import type { FromNew, FromOld } from "./conversation.ts";
 
 /**
  * How long requests are forwarded. Load balancers probe every few seconds, and drop a process after two or three
@@ -88,9 +88,9 @@ class NewProcessElsewhere implements NewProcess {
   /** Nothing has to be killed: this process claims the log again, which fences the other one. */
   async end(): Promise<void> {}
 
-  /** A release up to 0.8.0 does not say "leaving", so its failure cannot be told from a stop. */
-  async hasFailed({ reports }: Begun): Promise<boolean> {
-    return reports === true;
+  /** A process that stops says "leaving". */
+  async hasFailed(): Promise<boolean> {
+    return true;
   }
 
   /** Listeners cannot move to another machine. */

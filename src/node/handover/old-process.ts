@@ -91,7 +91,7 @@ export interface OldNode {
   letGo(): Promise<void>;
   takeBack(): Promise<void>;
   restart(storedVersion: number): Promise<void>;
-  moved(forward: Submit | undefined, finished: Promise<void>): void;
+  moved(forward: Submit, finished: Promise<void>): void;
   callOnMoved(): unknown;
   leave(): Promise<void>;
   failed(error: unknown): void;
@@ -108,9 +108,9 @@ export interface NewProcess {
   /** Ends a new process that hangs. Nothing that it has made durable is lost. */
   end(): Promise<void>;
   /** Whether the node is left without a process that serves. Call it if the channel has closed without "leaving". */
-  hasFailed(begun: Begun): Promise<boolean>;
+  hasFailed(): Promise<boolean>;
   /** Lets the new process, which has begun, accept connections beside this one. */
-  shareListeners(http: NodeHttp | undefined, begun: Begun): Promise<void>;
+  shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Serves clients for as long as they may still be sent to this process. */
   serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
@@ -165,7 +165,7 @@ export class HandOver {
     await this.#other.prepare();
     if (!this.#channel.isOpen) return;
     driver.keepsSegments = true;
-    // An older release expects no snapshot while it reads. It cannot take over a node with sorted files.
+    // Only a node with sorted files goes on with its snapshots (driver/snapshot-schedule.ts).
     if (kernel.view.state.sorted === undefined || driver.isOmittingNames) await this.#stopSnapshot();
     if (!this.#channel.isOpen) return;
     const { snapshotBytes = 0 } = driver.log ?? {};
@@ -385,12 +385,10 @@ export class HandOver {
     const { driver, waitsForProgram } = this.#node;
     clearTimeout(this.#timeoutTimer);
     this.#phase = "begun";
-    if (begun.takesRequests === true)
-      for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
+    for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
     if (waitsForProgram) this.#work = this.#watchProgram();
-    const forward = begun.takesRequests === true ? this.#forward : undefined;
     let onFinished!: () => void;
-    this.#node.moved(forward, new Promise((resolve) => (onFinished = resolve)));
+    this.#node.moved(this.#forward, new Promise((resolve) => (onFinished = resolve)));
     await this.#give(begun).finally(onFinished);
   }
 
@@ -411,15 +409,15 @@ export class HandOver {
   async #give(begun: Begun): Promise<void> {
     const { takenOver } = this.#node;
     const http = await this.#node.http.loaded;
-    await this.#other.shareListeners(http, begun);
-    if (begun.saysServing === true && (await this.#diesBeforeServing())) {
+    await this.#other.shareListeners(http, begun.http);
+    if (begun.saysServing && (await this.#diesBeforeServing())) {
       takenOver.push(wallMs());
       return this.#restartOrThrow(endedAfterFirstTurn());
     }
     this.#decided();
     const drained = this.#drain(http, begun.http);
     await Promise.race([drained, new Promise<void>((resolve) => this.#channel.onClose(resolve))]);
-    if (await this.#hasOtherFailed(begun)) return this.#node.failed(failedAfterTakeOver());
+    if (await this.#hasOtherFailed()) return this.#node.failed(failedAfterTakeOver());
     await drained;
     this.#channel.close();
     await this.#node.leave();
@@ -427,12 +425,12 @@ export class HandOver {
   }
 
   /** This process can no longer serve, so its error has to tell its supervisor that no process does. */
-  async #hasOtherFailed(begun: Begun): Promise<boolean> {
+  async #hasOtherFailed(): Promise<boolean> {
     // The parent of a part replaces its process, and has the ports.
     const isSupervisedPart = this.#node.isSupervised && this.#node.kernel.view.options.part !== undefined;
     if (this.#channel.isOpen || this.#hasOtherLeft || isSupervisedPart) return false;
     await delay(afterDeathMs);
-    return (await this.#other.hasFailed(begun)) && !this.#node.isStopAsked;
+    return (await this.#other.hasFailed()) && !this.#node.isStopAsked;
   }
 
   /** A program that hangs is killed, if this process can go on in its place. Otherwise it gets the clients anyway. */

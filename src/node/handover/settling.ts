@@ -25,7 +25,7 @@ export class Settling {
 
   /** Call it repeatedly once this process has caught up. It asks the old process to settle as soon as the gate allows that. */
   mayEnd(gate: DeploymentGate | undefined): boolean {
-    // A parent of 0.8.0 opens the gate without this step, and leaves no time for it afterwards.
+    // The gate opens after this step, or without it if the deployment is committed.
     if (gate?.isOpen === true) return true;
     if (gate?.maySettle === false) return false;
     if (this.#graceMs !== undefined && this.#untilMs === undefined) {

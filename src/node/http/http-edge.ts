@@ -5,7 +5,7 @@
  * are in http-limits.ts, statuses in http-errors.ts, callers in authenticate.ts.
  */
 import { boundTo } from "../../base/async-context.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, releaseTooOld } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 import { type CallStamp, stampIn } from "../../codec/call-stamp.ts";
@@ -349,6 +349,8 @@ export class HttpEdge implements HttpHandler {
       const repetition = key.key === undefined ? undefined : repetitionOf(exchange.headers, head.caller);
       const skipped = skippedPositions(exchange.headers);
       const stamp = isRepeated ? stampIn(exchange.headers.accept) : undefined;
+      if (key.session !== undefined && stamp === undefined)
+        return this.#refuse(exchange, releaseTooOld("this client", "update it to call this node"), format, isRepeated);
       if (isTooLarge(Number(exchange.headers["content-length"]), this.limits.maxBodyBytes))
         return this.#refuseBody(exchange, "tooLarge", format, isRepeated);
       const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;

@@ -11,6 +11,7 @@ const statuses: Partial<Record<ErrorCode, number>> = {
   MK_ADDRESS_INVALID: 400,
   MK_ARGUMENTS_INVALID: 400,
   MK_HTTP_BAD_REQUEST: 400,
+  MK_RELEASE_TOO_OLD: 400,
   MK_UNAUTHENTICATED: 401,
   // For HTTP, a method that only peers may call does not exist.
   MK_ORIGIN_REFUSED: 404,

@@ -31,7 +31,7 @@ export const turnHeader = "maceken-turn";
 export const userHeader = "maceken-user";
 /** A parameter of `accept`: a request whose key is known and has no answer yet gets MK_CLIENT_WAITING. */
 export const waitingParameter = "maceken-waiting=report";
-/** A parameter of `accept`: the positions of the arguments that a page has skipped, such as `0.2`. The body has null there, which older nodes take. */
+/** A parameter of `accept`: the positions of the arguments that a page has skipped, such as `0.2`. The body has null there. */
 export const skippedParameter = "maceken-skipped";
 /**
  * A parameter of the query. Its value is a name of the path that no key has followed, although the program may have meant to

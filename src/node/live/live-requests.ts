@@ -2,7 +2,7 @@
  * Handles the requests for live queries (http-live.ts lists them). Each query of a page is authenticated as if it were
  * its own GET. Loaded with the first such request.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, releaseTooOld } from "../../base/error.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
@@ -19,7 +19,7 @@ import { withUserTag } from "../http/page-users.ts";
 import type { NamedService } from "../http/router.ts";
 import type { ListenRequest } from "./listener.ts";
 import { Listeners } from "./listeners.ts";
-import { liveAnswer, type LiveAnswer } from "./live-answer.ts";
+import { type LiveAnswer, liveAnswer } from "./live-answer.ts";
 import { Tickets } from "./tickets.ts";
 
 const maxQuestions = 100;
@@ -64,7 +64,7 @@ export class LiveRequests implements LiveHandler {
       if (exchange.headers.accept === ticketType) return giveTicket(args);
       const [turn, version] = (lastEventId(exchange) ?? "").split(" ");
       const questions = [{ subscription: { service, method, args: JSON.stringify(args), caller }, version }];
-      this.#begin(exchange, { kind: "single", takesDeltas: false, questions, turn: Number(turn) });
+      this.#begin(exchange, { kind: "single", questions, turn: Number(turn) });
     } catch (error) {
       exchange.answer(orComeAgain(exchange, this.#edge.refusal(error)));
     }
@@ -81,14 +81,23 @@ export class LiveRequests implements LiveHandler {
           remedy: "Let one question answer for many things.",
         });
       const checked = list.map((each) => this.#checked(each));
-      const questions = await Promise.all(checked.map((each) => this.#identified(each, identify)));
+      const questions = query.has("deltas")
+        ? await Promise.all(checked.map((each) => this.#identified(each, identify)))
+        : checked.map(({ version }) => ({ subscription: this.#refusalOfOldPage(), version }));
       this.#requireReady();
       const kind = query.has("poll") ? "poll" : "page";
-      this.#begin(exchange, { kind, takesDeltas: query.has("deltas"), questions, turn: Number(query.get("turn")) });
+      this.#begin(exchange, { kind, questions, turn: Number(query.get("turn")) });
     };
     edge.readList(exchange, maxBodyBytes, (list) => {
       listen(list).catch((error: unknown) => exchange.answer(edge.refusal(error)));
     });
+  }
+
+  /** Pages of 0.3.0 and earlier read no deltas. They show the refusal of a query, but would silently repeat a refused request. */
+  #refusalOfOldPage(): LiveAnswer {
+    return liveAnswer(
+      this.#edge.refusal(releaseTooOld("this page", "it gets no live queries", "Load the page again.")),
+    );
   }
 
   #requireReady(): void {

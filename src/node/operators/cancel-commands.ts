@@ -23,7 +23,7 @@ import type { EntryId } from "./listing.ts";
 export interface CancelAnswer {
   /** For each of the first IDs of the request: whether it was cancelled, and had not ended before. */
   readonly results: readonly boolean[];
-  /** The messages that the cancelled calls waited for, such as `billing/till.charge`. Releases before 0.9.0 do not send it. */
+  /** The messages that the cancelled calls waited for, such as `billing/till.charge`. Absent for timers. */
   readonly leftRunning?: readonly string[];
 }
 

@@ -3,6 +3,7 @@
  * is a JSON object with the name of a command in `command`, and that command's arguments in its other fields.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { unknownCommandText } from "./release-check.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
@@ -192,5 +193,5 @@ export function invalidRequest(remedy: string = useSameVersion): MaceKenError {
 }
 
 export function unknownCommand(): MaceKenError {
-  return new MaceKenError("MK_USAGE", "the node does not know this command", { remedy: useSameVersion });
+  return new MaceKenError("MK_USAGE", unknownCommandText, { remedy: useSameVersion });
 }

@@ -227,7 +227,7 @@ export const commandTable = {
   }),
   "dead retry": letterCommand("retry"),
   "dead drop": letterCommand("drop"),
-  // Releases before 0.8.0 would ignore a filter and take too many letters, so it is sent under names that they refuse.
+  // The command line of 0.9.0 uses these names if it has a filter.
   "dead retry matching": letterCommand("retry"),
   "dead drop matching": letterCommand("drop"),
 

@@ -9,7 +9,7 @@ import { performance } from "node:perf_hooks";
 import { chmodSync, lstatSync, realpathSync, rmSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
-import { isAbsolute, join, resolve as absolute } from "node:path";
+import { join, resolve as absolute } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
 import { contentHash } from "../../base/hash.ts";
@@ -17,6 +17,7 @@ import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-l
 import { notedControlPath } from "../../log/disk/owner-file-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
+import { checkRelease } from "./release-check.ts";
 import { randomName } from "../process/random-name.ts";
 import { controlFileName, type LockOwner } from "../../log/disk/data-directory.ts";
 import { isSamePath, publishFile } from "../../system/files.ts";
@@ -92,11 +93,12 @@ export async function startControlSocket(
 
 /**
  * Sends one request to the node that is running on the directory. Returns undefined if no node can be reached. Throws
- * the MaceKenError that the node answers with, or MK_NODE_SILENT if the node accepts the request but does not answer.
+ * the MaceKenError that the node answers with, MK_RELEASE_TOO_OLD, or MK_NODE_SILENT if the node accepts the request but does not answer.
  */
 export async function callControl(directory: string, request: unknown, waitMs = answerMs): Promise<unknown> {
   for (const path of controlPaths(directory)) {
-    const answer = await callAt(path, directory, request, waitMs);
+    const send = (asked: unknown): Promise<unknown> => callAt(path, directory, asked, waitMs);
+    const answer = (await checkRelease(directory, send)) ? await send(request) : undefined;
     if (answer !== undefined) return answer;
   }
   return undefined;
@@ -144,8 +146,7 @@ export function controlLine(directory: string, request: unknown): string {
  */
 function throughOwner(directory: string, path: string): string[] {
   const pid = hasProcessRoots() ? ownerByFiles(directory).pid : null;
-  // Earlier versions note a relative path if TMPDIR is one.
-  const there = isAbsolute(path) ? `/proc/${pid}/root${path}` : `/proc/${pid}/cwd/${path}`;
+  const there = `/proc/${pid}/root${path}`;
   return pid === null || Buffer.byteLength(there) > maxPathBytes ? [] : [there];
 }
 

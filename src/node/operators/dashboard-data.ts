@@ -59,7 +59,7 @@ export interface Overview extends KeyFigures {
   readonly syncTimes: TimesOf;
   readonly waiting: Readonly<Record<"calls" | "timers" | "effects" | "deferred" | "dead" | "messages", number>>;
   readonly heapBytes: number;
-  /** The load of the last minutes, the oldest first. Absent in a part that runs a version before 0.5.0. */
+  /** The load of the last minutes, the oldest first. */
   readonly history?: readonly LoadPoint[] | undefined;
   /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Readonly<Record<string, string>> | undefined;

@@ -131,7 +131,8 @@ export function sendThroughDatabase(log: string, node: string, request: unknown)
     try {
       if (!(await ensureTable(session, node)))
         return {
-          whyNotSent: "it has not created the table maceken_commands, which needs MaceKen 0.4.0 and the right to do so",
+          whyNotSent:
+            "it has not created the table maceken_commands, which needs the right to do so, and MaceKen 0.9.0 or later",
         };
       await session.query(insert, [id, node, JSON.stringify(request)], answerMs);
     } catch (error) {
@@ -142,7 +143,7 @@ export function sendThroughDatabase(log: string, node: string, request: unknown)
       throw error instanceof MaceKenError ? error : outcomeUnknown(node, `the database failed: ${messageOf(error)}`);
     });
     if (text !== undefined) return { answer: valueOfAnswer(text) };
-    const causes = "it is busy, suspended, older than MaceKen 0.4.0, or may not use the table maceken_commands";
+    const causes = "it is busy, suspended, older than MaceKen 0.9.0, or may not use the table maceken_commands";
     return { whyNotSent: `it has not taken the command for ${takeTimeoutMs / 1_000} s: ${causes}` };
   });
 }

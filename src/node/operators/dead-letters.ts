@@ -46,7 +46,7 @@ export interface DeadLetterReport {
    * letter is retried, or an error when it is dropped. Absent if there is no caller.
    */
   readonly caller?: "told" | "waits";
-  /** False if it can only be dropped, such as a message to a peer that was lost or restored. Older nodes do not say. */
+  /** False if it can only be dropped, such as a message to a peer that was lost or restored. */
   readonly canRetry?: boolean;
   /** The earliest time at which a running node retries the letter by itself. Absent if it does not. */
   readonly retryAt?: string;

@@ -51,7 +51,6 @@ export interface EffectAnswer {
 interface ListedChoice {
   readonly after?: number | undefined;
   readonly owner?: string | undefined;
-  /** Releases before 0.9.0 ignore these two, so the client filters too. */
   readonly ids?: readonly number[] | undefined;
   readonly effect?: string | undefined;
 }

@@ -81,8 +81,7 @@ export class NotSearched extends Error {
 
 export interface DashboardReply {
   readonly status: number;
-  readonly text: string;
-  /** Empty if the text is no JSON object. */
+  /** Empty if the body is no JSON object. */
   readonly json: Readonly<Record<string, unknown>>;
 }
 
@@ -104,25 +103,25 @@ export class DashboardLine {
     const { node, token } = this.dashboard;
     const path = `${route}?node=${node}`;
     // Forwarded ports are easily mixed up. A node that is not meant says so, before it has seen the token.
-    const reply = await this.send(path, question);
+    const reply = await this.#send(path, question);
     const isLocked = reply.status === 401 || reply.status === 403;
-    return isLocked && token !== undefined ? this.send(path, question, true) : reply;
+    return isLocked && token !== undefined ? this.#send(path, question, true) : reply;
   }
 
-  /** A GET without `question`. Errors: NotSearched. */
-  async send(path: string, question?: object, withToken = false): Promise<DashboardReply> {
+  async #send(path: string, question: object, withToken = false): Promise<DashboardReply> {
     const { address, token } = this.dashboard;
     const authorization = withToken && token !== undefined ? { authorization: `Bearer ${token}` } : {};
     try {
       const response = await fetch(address + path, {
-        ...(question === undefined ? {} : { method: "POST", body: JSON.stringify(question) }),
+        method: "POST",
+        body: JSON.stringify(question),
         headers: { "content-type": "application/json", ...authorization },
         // The token stays at the address that the operator gave.
         redirect: "manual",
         signal: this.signal,
       });
       const text = await this.#read(response);
-      return { status: response.status, text, json: objectIn(text, token) };
+      return { status: response.status, json: objectIn(text, token) };
     } catch (error) {
       if (error instanceof NotSearched) throw error;
       const { code, message } = ((error as Error).cause ?? {}) as { code?: string; message?: string };
@@ -168,7 +167,13 @@ export class DashboardLine {
         `Give the token that this node has as ${tokenName}.`,
       );
     if (status === 421) return otherNode();
-    if (isOfNode && status !== 404)
+    if (isOfNode && status === 404)
+      return new NotSearched(
+        "older version",
+        "it runs a release of MaceKen before 0.9.0, or this is not its dashboard",
+        "Update the node, or check the address: it is that of --admin.",
+      );
+    if (isOfNode)
       return new NotSearched(status === 401 ? "refused" : "failed", message.slice(0, 500), remedy.slice(0, 500));
     if (status >= 502 && status <= 504)
       return new NotSearched(
@@ -188,7 +193,7 @@ export function notFromNode(): NotSearched {
   return new NotSearched("failed", "the answer is not that of a node", checkAddress);
 }
 
-export function otherNode(): NotSearched {
+function otherNode(): NotSearched {
   return new NotSearched("other node", "another node has this address, and was not given the token", checkAddress);
 }
 
@@ -203,17 +208,13 @@ function objectIn(text: string, token: string | undefined): DashboardReply["json
   }
 }
 
-/** Asks one node, and always has a result. `older`: searches a node that does not have POST /find. */
-export async function findAt(
-  line: DashboardLine,
-  word: string,
-  older: (line: DashboardLine, word: string) => Promise<NodeFindings>,
-): Promise<NodeResult> {
+/** Asks one node, and always has a result. */
+export async function findAt(line: DashboardLine, word: string): Promise<NodeResult> {
   const { node, address } = line.dashboard;
   try {
     const reply = await line.ask("/find", { word });
-    if (reply.status !== 200 && reply.status !== 404) throw line.refusal(reply);
-    const findings = reply.status === 200 ? reply.json : await older(line, word);
+    if (reply.status !== 200) throw line.refusal(reply);
+    const findings = reply.json;
     if (!isFindings(findings)) throw notFromNode();
     const { peers, more, gaps, sleepers } = findings;
     const hits = Object.keys(hitTitles).flatMap((kind) => findings.hits.filter((hit) => hit.kind === kind));

@@ -66,9 +66,10 @@ export class CallFollower {
     const caller = entries[0] ?? (address === undefined ? undefined : calleeOf(address));
     const waiting: FollowedWait[] = [];
     for (const wait of history.waiting) {
-      const { own, step } = withFactsOf(entries, wait);
-      const callee = step?.callee ?? (caller && (await this.#followWait(caller, own, step, depth)));
-      waiting.push(callee === undefined ? own : { ...own, callee });
+      const isItsCall = ({ type, id }: HistoryEntry): boolean => type === "call" && id === wait.id;
+      const step: TimelineEntry | undefined = wait.name === "operator" ? undefined : entries.find(isItsCall);
+      const callee = step?.callee ?? (caller && (await this.#followWait(caller, wait, step, depth)));
+      waiting.push(callee === undefined ? wait : { ...wait, callee });
     }
     return { ...history, entries, waiting };
   }
@@ -153,20 +154,6 @@ export class CallFollower {
   }
 }
 
-/** A node before 0.9.0 gives a wait neither `to` nor `error`, so these come from the entries. `step` is the entry of its call. */
-function withFactsOf(
-  entries: readonly TimelineEntry[],
-  wait: HistoryWait,
-): { own: HistoryWait; step: TimelineEntry | undefined } {
-  const { id, name } = wait;
-  const isCause = (entry: HistoryEntry): boolean =>
-    name === "operator" ? entry.type === "dead" : entry.type === "failure" && entry.id === id;
-  const error = wait.error ?? entries.findLast(isCause)?.error;
-  const step = name === "operator" ? undefined : entries.find((entry) => entry.type === "call" && entry.id === id);
-  const to = wait.to ?? step?.to;
-  return { own: { ...wait, ...(to !== undefined && { to }), ...(error !== undefined && { error }) }, step };
-}
-
 /** Whether a callee that keeps a history has no entry of a call. */
 export function lacksSteps(callee: CalleeHistory | undefined): boolean {
   return callee?.entries.length === 0 && callee.keepsNone === undefined && callee.isRead === undefined;
@@ -201,12 +188,6 @@ export function causeOfWait({ to, error, callee }: FollowedWait): CauseOfWait {
 export async function readCallAt(dashboard: NodeDashboard, query: CallQuery): Promise<CalleeHistory> {
   const line = new DashboardLine(dashboard, defaultFindMs);
   const reply = await line.ask("/history", query);
-  if (reply.status === 404)
-    throw new NotSearched(
-      "older version",
-      "nothing answers at /history",
-      "Check that the address is that of --admin, and that the node is newer than 0.7.0.",
-    );
   if (reply.status !== 200) throw line.refusal(reply, "MACEKEN_SUPPORT_TOKEN or MACEKEN_ADMIN_TOKEN");
   const history = withoutLaterEntries(reply.json);
   if (!isCalleeHistory(history)) throw notFromNode();

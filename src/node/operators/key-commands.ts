@@ -4,7 +4,7 @@ import { keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
 import { historyOfCall, type SoughtCall } from "../../observe/state/history-of-call.ts";
 import { keyPage } from "../../observe/state/key-pages.ts";
 import { merged } from "../../observe/state/merged.ts";
-import { compareRows, requireList, requireSearched, rowPage } from "../../observe/state/row-pages.ts";
+import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
 import { isKindName, pathProblem } from "../../observe/state/typed-paths.ts";
 import type { Sortable } from "../../service/list.ts";
 import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
@@ -103,7 +103,6 @@ export const keyCommands = {
     },
     answer: ({ kernel, process }, args) => rowPage(kernel, process === undefined ? args : bounded(args), inSlices),
     merge(answers, { limit, reverse, search }) {
-      for (const { answer } of answers) requireSearched(answer, search);
       const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
       const { entries, more } = mergePages(pages, limit, reverse ? (a, b) => compareRows(b, a) : compareRows);
       const list = merged(answers.map(({ answer }) => answer.list));

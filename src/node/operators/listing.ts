@@ -33,7 +33,7 @@ export type Page<Field extends string, Report> = { readonly [K in Field]: readon
   readonly more: boolean;
   /** Given if sleeping keys are left to be read. */
   readonly sleepers?: SleeperCursor;
-  /** Confirms the argument `filter`, which releases before 0.8.0 ignore. */
+  /** Confirms the argument `filter`. The command line of 0.9.0 requires that. */
   readonly isFiltered?: true;
 };
 

@@ -1,6 +1,6 @@
 /** How the dashboard's overview and its search results are put together from the answers of a node's parts. */
 import { MaceKenError } from "../../base/error.ts";
-import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
+import { indexOfPart, type NodePart } from "../../base/part.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
 import { keyFigureRules } from "../../observe/state/key-figures.ts";
@@ -138,12 +138,8 @@ function attentionOfParts(
         why: "it has stopped writing to the database, so other machines take its parts",
         remedy: "Start `maceken run` there again, or on another machine.",
       });
-  // Parts of version 0.3.0 list a part that is away among their peers.
-  const silent = [...shares.keys()].filter((part) => shares[part] instanceof MaceKenError);
-  const known = new Set(silent.map((part) => `${nameOfPart(own.node, part)} is away`));
   for (const [part, answer] of answers.entries())
     for (const { next, ...notice } of answer?.attention ?? []) {
-      if (known.has(notice.what)) continue;
       const first = all.get(notice.what) ?? {
         ...notice,
         ...(next === undefined || indexOfPart(own, next) !== undefined ? {} : { next }),

@@ -26,8 +26,7 @@ export type FoundOwners = ReadonlyMap<number, Evidence["owner"]>;
  */
 export type FindOwners = (view: PublishedView, lastMet: (index: number) => MetProcess) => Promise<FoundOwners>;
 
-/** "unnamed": a process of version 0.3.0, which does not introduce itself. */
-export type MetProcess = PartProcess | "unnamed" | "none";
+export type MetProcess = PartProcess | "none";
 
 /** `directory`: that of this part. */
 export function ownersInDirectory(directory: string): FindOwners {
@@ -44,7 +43,7 @@ export function ownersInDirectory(directory: string): FindOwners {
       owners.set(index, {
         name: nameOfOwner(owner),
         state: pid !== null && whatStopped(pid) !== undefined ? "suspended" : "runs",
-        wasMet: typeof met === "string" ? met === "unnamed" : pid === null || met.id === String(pid),
+        wasMet: met !== "none" && (pid === null || met.id === String(pid)),
         missesUs: undefined,
         isLocal: true,
       });
@@ -81,14 +80,14 @@ export function ownersInDatabase(log: OwnedLog, part: NodePart): FindOwners {
       else if (now.owners.get(ownName)?.sign === before!.owners.get(ownName)?.sign) owners.set(index, "unknown");
       else {
         const met = lastMet(index);
-        const wasMet = met !== "none" && row.id === (met === "unnamed" ? rowBefore.id : met.id);
+        const wasMet = met !== "none" && row.id === met.id;
         const isLocal = row.host === hostName;
         const hasLease = row.sign !== rowBefore.sign;
         owners.set(index, {
           name: `process ${row.pid} on ${row.host}`,
           state: hasLease ? "runs" : stateWithoutLease(row, isLocal),
           wasMet,
-          missesUs: now.views === undefined || met === "unnamed" ? undefined : misses(now.views.get(name), wasMet),
+          missesUs: now.views === undefined ? undefined : misses(now.views.get(name), wasMet),
           isLocal,
         });
       }

@@ -159,8 +159,7 @@ export class PartWatch {
   }
 
   #lastMet(index: number): MetProcess {
-    const { wasMet, process } = this.#ports.contactWith(index);
-    return wasMet ? (process ?? "unnamed") : "none";
+    return this.#ports.contactWith(index).process ?? "none";
   }
 
   #report(index: number, absence: Absence, owner: Evidence["owner"]): void {

@@ -9,7 +9,7 @@ type ProgramHashes = Pick<TurnPorts, "programHash" | "helpersHash">;
 
 /**
  * Covers the modules that were loaded when the app was made, the versions of their packages, and all JSON modules. Only lists need that.
- * `programHash` must remain what version 0.7.0 computes, or the update of a node would look like a deployment.
+ * `programHash` must remain what earlier releases have stored, or the update of a node would look like a deployment.
  */
 export function hashesOfProgram({ madeAt, kinds }: AppDefinition): ProgramHashes {
   if (kinds.lists.size === 0) return {};

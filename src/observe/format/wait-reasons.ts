@@ -38,7 +38,3 @@ export type WaitReason = keyof typeof waitReasons;
 export function formatWaitReasons(reasons: readonly WaitReason[]): string {
   return reasons.map((reason) => waitReasons[reason] ?? reason).join(", ");
 }
-
-/** For a report of a node that is, or has a part that is, too old to have `inputs`. */
-export const missingInputsText =
-  "A release before 0.8.0 runs this node or some of its parts. It does not report what its inputs wait for.";

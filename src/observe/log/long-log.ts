@@ -4,8 +4,9 @@
  * wakes adds all its objects again, so such a log would not fit into the node's heap. A first pass finds the last use of
  * each object, and the second pass drops the garbage as it goes.
  */
-import { type KernelLoader, type LastUses, mayListSorted } from "../../kernel/kernel-loader.ts";
+import type { KernelLoader, LastUses } from "../../kernel/kernel-loader.ts";
 import type { LogFollower } from "../../log/reading/log-follower.ts";
+import type { SortedState } from "../../turn/state/key-tables.ts";
 
 /**
  * Garbage is dropped after this much log, or later if many objects are alive, because each of them is visited. An object
@@ -14,15 +15,24 @@ import type { LogFollower } from "../../log/reading/log-follower.ts";
 const minIntervalBytes = 512 * 1024;
 const intervalBytesPerObject = 4;
 
+/** A field of the state's list of sorted files. A log has the names of all fields of its objects as plain text. */
+const sortedField = "lastFile" satisfies keyof SortedState;
+
+/** False if no state in this log lists a sorted file. It only searches the bytes, so it needs no memory for the state. */
+export function mayListSorted(log: LogFollower): boolean {
+  const hasField = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
+    Buffer.from(buffer, byteOffset, length).includes(sortedField);
+  for (const chunk of log.chunks()) if (hasField(chunk)) return true;
+  for (const { bytes } of log.entries()) if (hasField(bytes)) return true;
+  return false;
+}
+
 /** Whether a log needs two passes. That of a node without sorted files has little garbage in relation to its state. */
 export function isLongLog(open: () => LogFollower): boolean {
-  const log = open();
-  const [firstChunk] = log.chunks();
-  if (!mayListSorted(firstChunk, log.entries())) return false;
   let totalBytes = 0;
   for (const { bytes } of open().entries()) {
     totalBytes += bytes.length;
-    if (totalBytes >= minIntervalBytes) return true;
+    if (totalBytes >= minIntervalBytes) return mayListSorted(open());
   }
   return false;
 }

@@ -44,10 +44,10 @@ export interface BacklogReport {
   readonly owners: readonly OwnerReport[];
   /** True if there was too much to count it all by owner. The figures of the owners, and that of the timers, are then lower bounds. */
   readonly isPartial: boolean;
-  /** Each sort of input and reason for which some wait, the largest first. Absent in the answer of a release before 0.8.0. */
-  readonly inputs?: readonly InputWait[];
-  /** True if parts of such a release are missing from `inputs`. */
-  readonly lacksInputs?: boolean;
+  /** Each sort of input and reason for which some wait, the largest first. */
+  readonly inputs: readonly InputWait[];
+  /** Without this field, 0.9.0 takes `inputs` for incomplete. */
+  readonly lacksInputs: false;
 }
 
 export interface WaitingEntry {
@@ -300,8 +300,8 @@ export function mergeBacklogs(reports: readonly BacklogReport[], limit: number):
     queues: largestFirst(queues),
     owners: largestFirst(owners).slice(0, limit),
     isPartial: reports.some(({ isPartial }) => isPartial),
-    inputs: summedWaits(reports.flatMap(({ inputs = [] }) => inputs)),
-    lacksInputs: reports.some(({ inputs }) => inputs === undefined),
+    inputs: summedWaits(reports.flatMap(({ inputs }) => inputs)),
+    lacksInputs: false,
   };
 }
 

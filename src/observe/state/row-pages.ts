@@ -56,14 +56,6 @@ async function parameterOfOwner({ keys }: KernelView, list: string, typed: strin
   return (await keys.rows({ list, owner: typed, limit: 1 }, scan)).items.length > 0 ? typed : parameter;
 }
 
-/** A node or part before 0.7.0 ignores a search, and returns all rows. Errors: MK_USAGE. */
-export function requireSearched(page: RowPage, search: string | undefined): void {
-  if (page.search === search) return;
-  throw new MaceKenError("MK_USAGE", "the node runs a version of MaceKen that cannot search lists", {
-    remedy: "Search again when all of its processes run 0.7.0 or later.",
-  });
-}
-
 /** The order of the rows of several parts. */
 export function compareRows(a: RowReport, b: RowReport): number {
   return compareTexts(unescapeText(a.cursor), unescapeText(b.cursor));

@@ -16,7 +16,7 @@ import { performance } from "node:perf_hooks";
 export interface FoundValue {
   /** The path as `inspect` takes it, such as `bank.accounts["anna"]`. */
   readonly path: string;
-  /** The stored name of the service with which the path begins. Nodes before version 0.5.0 do not send it. */
+  /** The stored name of the service with which the path begins. */
   readonly service?: string;
   /** The value there, in brief. */
   readonly text: string;

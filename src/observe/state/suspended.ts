@@ -35,9 +35,7 @@ export interface SuspendedCallReport<Id = number> {
   readonly service?: string;
   /** When the handler was first suspended; null for a call that nobody awaits. */
   readonly since: string | null;
-  /**
-   * When the oldest present wait began. Releases before 0.8.0 do not send it, and the waits that they stored have null.
-   */
+  /** When the oldest present wait began. Null for waits that a release before 0.8.0 has stored. */
   readonly waitingSince?: string | null;
   /** The first of the present waits, each with its beginning. */
   readonly waits?: readonly { readonly for: string; readonly since: string | null }[];

@@ -333,7 +333,6 @@ function describeRequest(
     ...(unread && { unread }),
   } as const;
   if (isHeld) return { ...described, origin };
-  // Older versions would retry any letter of the kind "request", whatever fields it has.
   if (isFinalCall(origin))
     return {
       kind: "call",

@@ -23,9 +23,7 @@ export interface PendingSend extends OutgoingMessage {
   readonly own: boolean;
   /** The original sender of a request that is forwarded to another part. Undefined if the node itself has sent it. */
   readonly sender: Sender | undefined;
-  /** Whether its address or its arguments have something that older nodes cannot read (codec/newer-content.ts). */
-  readonly needsFallback: boolean;
-  /** The owner that sends it, if it is for this node . */
+  /** The owner that sends it, if it is for this node. */
   readonly by: string | undefined;
   /** The name of the key that sends it, if that is the callee of a direct call. */
   readonly callee: string | undefined;

@@ -5,7 +5,7 @@ import { utf8Length } from "./history-values.ts";
 
 /**
  * For each type of row: its code, its fields, and the name of its *content*, which is a value of the program. A code has four bits, so
- * only five are free: 11 to 15. Readers skip a row whose code they do not know, except those of 0.8.0, which fail.
+ * only five are free: 11 to 15. Readers skip a row whose code they do not know.
  */
 export const rowLayouts = {
   message: { code: 0, fields: ["name", "call", "from", "user"], content: "args" },
@@ -28,7 +28,7 @@ export const rowFlag = { error: 16, cut: 32, direct: 64 } as const;
 
 /**
  * The head is followed by the fields, with null for an absent one, and by the content unless that is undefined. The code
- * of a Rejection stands between them, where the reader of 0.8.0 skips it.
+ * of a Rejection stands between them.
  */
 export type HistoryRow = [head: number, ...values: unknown[]];
 

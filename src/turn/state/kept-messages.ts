@@ -3,7 +3,7 @@
  *
  * They are a text with a character for each byte, because a typed array in the heap makes a message 30 % slower
  * (bench/programs/kept-messages.ts). Once the reply is awaited, they are the `value` of its pending promise. So they
- * stay through all tries, and go when anything settles that promise, also in an older release.
+ * stay through all tries, and go when anything settles that promise.
  */
 import { pending } from "../../async/durable-promise.ts";
 import { touch } from "../../heap/changes/barrier.ts";

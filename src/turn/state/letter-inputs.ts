@@ -1,6 +1,6 @@
 /**
  * What a dead letter keeps of its input: every shape that a release has stored, and `readLetter`, which tells them apart. Several shapes
- * have the same `kind`, because older releases read that field and it cannot change. Nothing here writes.
+ * have the same `kind`, because stored letters have it. Nothing here writes.
  */
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { SuspendedFunction } from "../../async/suspended-calls.ts";

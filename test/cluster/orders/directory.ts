@@ -34,16 +34,13 @@ interface State {
   faults: number;
 }
 
-/** `old`: the release of the parent that runs the node, or "none" for a start of the whole node with new code. */
-export function directoryWorld(count: number, old: "0.3.0" | "current" | "none", faults: number): World<State> {
-  const isCurrent = old === "current";
+/** `old`: "current" if a parent runs the node, or "none" for a start of the whole node with new code. */
+export function directoryWorld(count: number, old: "current" | "none", faults: number): World<State> {
   const hasOld = old !== "none";
 
   const known = (s: State) => ({
     stages: new Map(s.parts.flatMap((p, i) => (p.new === "none" || p.new === "owner" ? [] : [[i, p.new] as const]))),
-    old: s.hasOld
-      ? { isAlive: s.isOldAlive, movesTogether: isCurrent, canFinish: isCurrent && s.deployer === "new parent" }
-      : undefined,
+    old: s.hasOld ? { isAlive: s.isOldAlive, canFinish: s.deployer === "new parent" } : undefined,
     changesVersion: true,
     hasCommitted: s.hasCommitted,
     isHeld: false,
@@ -55,7 +52,7 @@ export function directoryWorld(count: number, old: "0.3.0" | "current" | "none",
   };
 
   const endNewParent = (s: State): void => {
-    const isFinished = s.hasCommitted && s.isOldAlive && isCurrent;
+    const isFinished = s.hasCommitted && s.isOldAlive;
     for (const part of s.parts) {
       endNew(part, isFinished ? "loading" : "none");
       if (isFinished || !s.isOldAlive) continue;
@@ -78,7 +75,7 @@ export function directoryWorld(count: number, old: "0.3.0" | "current" | "none",
   const tryFirstTurn = (s: State, index: number, next: DeploymentStage): void => {
     const part = s.parts[index]!;
     if (!part.isSpoilt) return void (part.new = next);
-    if (isCurrent && !s.wasDisturbed) assert.ok(!s.hasCommitted, "work has made a later part refuse");
+    if (hasOld && !s.wasDisturbed) assert.ok(!s.hasCommitted, "work has made a later part refuse");
     ended(s, index, "MK_FRAMES_OUTDATED");
   };
 
@@ -115,7 +112,7 @@ export function directoryWorld(count: number, old: "0.3.0" | "current" | "none",
         part.new = part.new === "vacant" ? "locking" : "pausing";
       }
       if (action !== "commit") continue;
-      const isTried = before.every((stage) => stage === "prepared") || (old === "0.3.0" && s.isOldAlive);
+      const isTried = before.every((stage) => stage === "prepared");
       assert.ok(wasDecided || isTried, "a part changes before all were tried");
       Object.assign(part, { new: "committed", isTaken: true, old: part.old === "starting" ? "none" : part.old });
       s.hasCommitted = true;
@@ -185,7 +182,7 @@ export function directoryWorld(count: number, old: "0.3.0" | "current" | "none",
       if (state.isOldAlive) moves.push(fault("the old parent is stopped or killed", killOldParent));
       if (state.isToldRemedy && !isWell(state))
         moves.push({ name: "the operator follows the remedy", apply: followRemedy });
-      if (isCurrent && state.isOldAlive && state.deployer === "nobody")
+      if (state.isOldAlive && state.deployer === "nobody")
         assert.ok(
           state.parts.every((each) => each.old !== "none"),
           "an old parent leaves a part without a process",

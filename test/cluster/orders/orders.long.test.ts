@@ -4,7 +4,7 @@ import { directoryWorld } from "./directory.ts";
 import { machinesWorld } from "./machines.ts";
 import { search } from "./search.ts";
 
-for (const old of ["current", "0.3.0", "none"] as const)
+for (const old of ["current", "none"] as const)
   test(`three parts in a directory, with four faults; the old parent: ${old}`, (t) => {
     t.diagnostic(`${search(directoryWorld(3, old, 4))} states`);
   });

@@ -10,7 +10,7 @@ import { directoryWorld } from "./directory.ts";
 import { machinesWorld, stuckWorld } from "./machines.ts";
 import { search } from "./search.ts";
 
-for (const old of ["current", "0.3.0", "none"] as const)
+for (const old of ["current", "none"] as const)
   test(`a directory, with two faults; the old parent: ${old}`, () => {
     assert.ok(search(directoryWorld(2, old, 2)) > 20);
   });

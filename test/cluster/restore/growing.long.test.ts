@@ -45,7 +45,10 @@ test("named services, sessions of clients and peers go on", async (t) => {
   const [port] = await freePorts(1);
   const options = { listen: `127.0.0.1:${port}`, peers: { caller: "" }, http: "127.0.0.1:0" };
   const inSession = async (node: Accounts, key: string, number: number): Promise<unknown> => {
-    const headers = { "maceken-session": `session ${number} ${number === 1 ? 0 : 1}` };
+    const headers = {
+      "maceken-session": `session ${number} ${number === 1 ? 0 : 1}`,
+      accept: "application/json; maceken-at=p.1.0",
+    };
     const url = `http://127.0.0.1:${node.address.http!.port}/${encodeURIComponent(key)}/add`;
     const body = await (await post(url, [10], headers)).json();
     return typeof body === "number" ? body : /MK_\w+/.exec(JSON.stringify(body))?.[0];

@@ -5,8 +5,6 @@
 import { MaceKenError } from "#maceken/base/error.js";
 import type { SortedEntry, SortedFileInfo } from "#maceken/base/sorted-files.js";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
-import { readManifest } from "#maceken/log/disk/data-directory.js";
-import { sortedManifestFormat } from "#maceken/log/disk/manifest.js";
 import { readSortedFile } from "../../log/sorted-reading.ts";
 import { nameInSleeperKey } from "#maceken/turn/sorted/sleeper-format.js";
 import type { SimulatedNode } from "../../lib/kernel-world/simulated-node.ts";
@@ -75,9 +73,6 @@ export function findSortedViolation(node: SimulatedNode): string | undefined {
   if (awake !== undefined) return `K1: the key ${awake} of ${node.name} is both awake and asleep`;
   const asleep = keys.asleep.count();
   if (asleep !== sleepers.length) return `K1: ${node.name} counts ${asleep} sleeping keys, and has [${sleepers}]`;
-  const { logged } = node.options;
-  if (logged !== undefined && readManifest(logged.disk, directory)?.format !== sortedManifestFormat)
-    return `K8: ${node.name} lists sorted files, and its manifest does not say so`;
   return undefined;
 }
 

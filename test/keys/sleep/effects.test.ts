@@ -10,7 +10,6 @@ import { nameOfPath, topOfName } from "#maceken/base/service-key.js";
 import { delay } from "#maceken/base/timers-node.js";
 import { app, effect, type EffectOptions, type Messages, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { kindsRecordFormat, workRecordFormat } from "#maceken/kernel/records/record.js";
 import type { NodeReader, NodeWriter } from "#maceken/node/operators/command-row.js";
 import { commandTable } from "#maceken/node/operators/command-table.js";
 import { operateOnEffects } from "#maceken/node/operators/effect-commands.js";
@@ -111,13 +110,11 @@ for (const sleepingEffectLanes of [4_096, 2, 1])
   test(`only a running try keeps its key awake, and owners take turns, with ${sleepingEffectLanes} lanes in memory`, () => {
     const { node, renew, finish, keys } = start({}, { sleepingEffectLanes });
     renew("a0");
-    assert.equal(node.kernel.recorder.format, kindsRecordFormat);
     const { now } = node.kernel.clock;
     node.jump(1_000);
     renew("a1 a2 a3 b1 b2");
     renew("c1", "tell");
     assert.deepEqual([keys().count(), keys().totals().effects], [{ awake: 1, asleep: 6 }, 7]);
-    assert.equal(node.kernel.recorder.format, workRecordFormat);
     assert.deepEqual(node.kernel.effects.backlog(), [{ name: "charge", waiting: 6, running: 1, oldestAt: now }]);
     const order = finish().split(" ");
     assert.deepEqual(order.toSorted(), ["a0", "a1", "a2", "a3", "b1", "b2", "c1"]);

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { workRecordFormat } from "#maceken/kernel/records/record.js";
 import { deadLetterReport } from "#maceken/node/operators/dead-letters.js";
 import { deferredReport } from "#maceken/observe/state/deferred.js";
 import { effectReport, effectsByStep } from "#maceken/observe/state/effects.js";
@@ -51,10 +50,9 @@ function withHeldCall(sleeps = true, version = broken) {
 }
 
 describe("A held call", () => {
-  it("that has not begun keeps no key awake, and needs no new format", () => {
+  it("that has not begun keeps no key awake", () => {
     const { shop, ask, operate, assertAsleep } = withHeldCall(true, holding("pay() { return this.price.net; }"));
     assertAsleep();
-    assert.ok(shop.node.kernel.recorder.format < workRecordFormat);
     shop.deploy(holding("pay() { return 7; }"));
     operate("retryDeadLetter");
     assert.equal(ask("pay", "a", "paid ")(), 7);
@@ -63,7 +61,6 @@ describe("A held call", () => {
   it("sleeps after an await, and is shown as if it were awake", () => {
     const { shop, reports, assertAsleep } = withHeldCall();
     assertAsleep();
-    assert.equal(shop.node.kernel.recorder.format, workRecordFormat);
     assert.equal(shop.state.sleep!.shared, undefined);
     const withoutStack = (all: ReturnType<typeof reports>) => all.map(({ stack, input, ...rest }) => rest);
     assert.deepEqual(withoutStack(reports()), withoutStack(withHeldCall(false).reports()));
@@ -178,7 +175,7 @@ describe("Deferred messages", () => {
   it("wake no key at a start, and run in order when their guard holds", () => {
     const { shop, ask, log } = withQueue();
     shop.deploy(guarded("order.isOpen"));
-    assert.deepEqual([shop.node.kernel.sleep!.wokenCount, shop.node.kernel.recorder.format], [0, workRecordFormat]);
+    assert.equal(shop.node.kernel.sleep!.wokenCount, 0);
     const repeated = ask("enter", "bob", "bob");
     shop.node.ask(`${orderName("1")}.open`);
     ask("enter", "cy", "cy");

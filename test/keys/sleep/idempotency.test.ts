@@ -155,17 +155,10 @@ describe("moving", () => {
     assert.equal(node.kernel.sleep, undefined);
   });
 
-  test("data of an earlier release stay readable for it, until the app has a sleeping kind", () => {
+  test("keys also move to disk in a node that an earlier release has created", () => {
     const node = new KernelOnFiles(plainApp, { limits: small });
     const run = (): boolean => delete touch(node.kernel.state).usesFormatsOf;
     node.kernel.queue.addSystem({ kind: "system", what: "the node was born in 0.3.0", run });
-    assert.deepEqual(addAll(node, 22).slice(19), [20, "MK_KEYS_FULL", "MK_KEYS_FULL"]);
-    assert.deepEqual([node.kernel.state.minFormat, node.fileNumbers], [undefined, []]);
-    node.restart(
-      app({ version: 2 })
-        .service("till", () => new Till())
-        .keyed("shops/:shop", Shop),
-    );
     assert.deepEqual(addAll(node, 22).slice(19), [20, 21, 22]);
   });
 

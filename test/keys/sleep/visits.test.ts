@@ -84,7 +84,7 @@ test("a write is one turn, leaves its key asleep, and lasts through a restart an
   const { node, run, read, awake, buffered } = start(3);
   const { executed } = node.kernel;
   run(1, (note) => Object.assign(note, { tag: "done", value: new Map([[1, new Date(5)]]) }).id);
-  assert.deepEqual([node.kernel.executed - executed, seen.runs, awake(), node.kernel.recorder.format], [1, 1, 0, 6]);
+  assert.deepEqual([node.kernel.executed - executed, seen.runs, awake()], [1, 1, 0]);
   for (const step of [() => {}, () => node.restart(), () => node.operate({ kind: "compact" })]) {
     step();
     assert.deepEqual(
