@@ -4,7 +4,8 @@
 export const removedOnPurpose: readonly RegExp[] = [
   /^maceken frames\b(?!.*--json: )/,
   /^maceken \w+ --(?:cores|drain-frames|take-back|without-ken)$/,
-  /: EarlierHttpOptions\b/,
+  /^maceken openapi --key$/,
+  /: (?:AppOptions\.fair|Deferred|EarlierHttpOptions|OpenApiOptions\.exampleKey)\b/,
   /\.(?:deferReply|drainFrames|spacingMs|takeBack)$/,
 ];
 
