@@ -91,8 +91,10 @@ test("a message has one consumer at most, and each consumer one message, in the 
   }
 });
 
-test("a trace of a release that numbered the steps differently is refused", async () => {
-  const { refined: _, ...older } = traceFile(await hasty());
+test("a trace is replayed, unless a release that numbered the steps differently has written it", async () => {
+  const trace = traceFile(await hasty());
+  assert.equal(replayTrace(commitWorld(3, HastyCoordinator), trace).steps.length, trace.steps.length);
+  const { refined: _, ...older } = trace;
   assert.throws(() => readTrace(writeTrace(older), "it"), { code: "MK_TRACE_INVALID", message: /before 0\.3\.0/ });
 });
 
