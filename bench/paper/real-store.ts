@@ -17,7 +17,7 @@ export async function realRequests(plan: RequestPlan, directory: string): Promis
   const fleet = await Fleet.prepare({
     folder: mkdtempSync(join(directory, "store-")),
     apps: Object.fromEntries(names.map((name) => [name, new URL("../../examples/kv/store.ts", import.meta.url)])),
-    flags: hasKen ? [] : ["--without-ken"],
+    flags: hasKen ? [] : ["--without-durability"],
   });
   const stop = (): void => fleet.stop();
   process.once("exit", stop);

@@ -32,7 +32,6 @@ function options() {
       seed: { type: "string", default: String(Math.floor(Math.random() * 1_000_000)) },
       "pause-ms": { type: "string", default: "0" },
       "without-durability": { type: "boolean", default: false },
-      "without-ken": { type: "boolean", default: false }, // its earlier name
       help: { type: "boolean", default: false },
     },
   });
@@ -42,7 +41,7 @@ function options() {
     rounds: whole("rounds", values.rounds, 1, 10_000),
     seed: whole("seed", values.seed, 0, 2 ** 32 - 1),
     pauseMs: whole("pause-ms", values["pause-ms"], 0, 60_000),
-    withoutKen: values["without-durability"] || values["without-ken"],
+    withoutKen: values["without-durability"],
     help: values.help,
   };
 }

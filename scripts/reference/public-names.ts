@@ -96,10 +96,18 @@ function kindOf({ flags }: ts.Symbol): PublicName["kind"] {
 function membersOf(symbol: ts.Symbol, checker: ts.TypeChecker): PublicMember[] {
   if (!(symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface))) return [];
   const own = [...(symbol.members?.values() ?? []), ...(symbol.exports?.values() ?? [])];
-  return own.filter(isPublic).map((member) => ({
+  // The options of a node are inherited from the rows of a table.
+  const rows = checker
+    .getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol))
+    .filter(({ declarations }) => declarations?.[0] !== undefined && isRow(declarations[0]));
+  return [...own, ...rows].filter(isPublic).map((member) => ({
     name: member.name,
     text: ts.displayPartsToString(member.getDocumentationComment(checker)),
   }));
+}
+
+function isRow({ parent }: ts.Declaration): boolean {
+  return ts.isTypeLiteralNode(parent) && ts.isVariableDeclaration(parent.parent);
 }
 
 function isPublic(member: ts.Symbol): boolean {

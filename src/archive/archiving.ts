@@ -17,8 +17,14 @@ import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { endThread, expectEnd, startThread, type ThreadOptions } from "../system/threads.ts";
 import { openStore } from "./archive-location.ts";
 import type { CurrentFacts, FromThread, NameCheck, NameCheckResult, ThreadData, ToThread } from "./archive-thread.ts";
-import type { ArchiveOptions } from "./archive-options.ts";
 import { type KnownPart, knownParts } from "./line-owners.ts";
+
+/** The options of a node that concern its archive. */
+export interface ArchiveOptions {
+  readonly archive?: string | undefined;
+  readonly keepArchive?: DurationLike | undefined;
+  readonly startEmpty?: string | undefined;
+}
 
 /** The shortest retention period. A snapshot is taken eight times per period, so a shorter one would be too costly. */
 const minKeepMs = 3_600_000;
@@ -49,7 +55,7 @@ export class Archiving {
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
    */
   constructor(
-    { archive, keepArchive: keep, startEmpty }: ArchiveOptions<DurationLike>,
+    { archive, keepArchive: keep, startEmpty }: ArchiveOptions,
     also: readonly string[],
     onNote: (note: Note) => void,
   ) {

@@ -2,6 +2,7 @@
 import type { BrowserClient, BrowserOptions, KeepName } from "./browser-types.ts";
 import { pageCalls } from "./calls.ts";
 import { listeningOf } from "./listening.ts";
+import { validatePageOptions } from "./page-options.ts";
 import { requestsTo } from "./requests.ts";
 
 export type {
@@ -14,9 +15,7 @@ export type {
   Live,
   LiveState,
 } from "./browser-types.ts";
-import type { Widened } from "../service/widened.ts";
 import { withSkippedOf } from "./arguments.ts";
-import type { OptionsParameter, OrErased } from "../service/foreign-options.ts";
 export { CallError } from "./call-error.ts";
 
 /** A service or a key. Messages read it when they are sent. */
@@ -53,14 +52,14 @@ const onLogin = new WeakMap<object, () => void>();
  * const api = browserClient<typeof shop>("/api");
  * const showBalance = async () => console.log(await api.bank.balance("ann"));
  */
-export function browserClient<A, C = never, Read = never, Use extends unknown = null>(
-  url: string,
-  options?: OptionsParameter<BrowserOptions<Widened<KeepName, Read>>, "paths", Use>,
-): OrErased<BrowserClient<A, C>, BrowserClient<any, any>, Use>;
-export function browserClient<A, C = never, Read = never>(
-  url: string,
-  options: BrowserOptions<Widened<KeepName, Read>> = {},
-): BrowserClient<A, C> {
+export function browserClient<A, C = never>(url: string, options: BrowserOptions<KeepName> = {}): BrowserClient<A, C> {
+  validatePageOptions("browserClient", options, {
+    headers: "object or function",
+    paths: "array",
+    deadlineMs: "number",
+    keep: "string or function",
+    onKept: "function",
+  });
   const requests = requestsTo(url, options);
   const listening = listeningOf(requests);
   const calls = pageCalls(requests, options, listening.shown);

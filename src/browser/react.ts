@@ -4,6 +4,7 @@
  */
 import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Live, LiveState } from "./browser-types.ts";
+import { validatePageOptions } from "./page-options.ts";
 
 /**
  * The second argument of `useLive`.
@@ -57,6 +58,7 @@ const subscribeToNothing = (): (() => void) => () => {};
  * }
  */
 export function useLive<R>(live: Live<R> | undefined, options: UseLiveOptions<NoInfer<R>> = {}): UseLiveResult<R> {
+  validatePageOptions("useLive", options, { keepPrevious: "boolean", initial: "any" });
   const { value: answer, error, isFresh, outage } = useLiveState(live);
   const isAnswered = answer !== undefined || error !== undefined;
 

@@ -49,8 +49,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
   const url = base.replace(/[\s/]+$/, "");
   const paused = new Set<() => void>();
   const ofProgram = options.headers;
-  // A program may have a `paths` of its own, of any type, from before this option.
-  const paths = Array.from(options.paths ?? []).filter((each) => typeof each === "string");
+  const paths = [...(options.paths ?? [])];
   /** Turns `tickets/acme/17/close` into `orgs/acme/tickets/17/close`, if that path is declared. */
   const declared = (path: string): string =>
     path.replace(/^([^/]+)\/([^/]+)(?=\/[^/]+\/)/, (short, kind, key) => {

@@ -4,7 +4,6 @@
  */
 import type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-plan.ts";
 import type { DurationLike } from "../base/duration.ts";
-import type { Widened } from "../service/widened.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
@@ -46,8 +45,7 @@ export {
   type WorldOptions,
   type WorldView,
 } from "../sim/world/world-definition.ts";
-import { aNumberOrDigits, type OptionType, type OptionsParameter, screenOptions } from "../service/foreign-options.ts";
-import { isTemporalDuration } from "../base/duration.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 
 /**
  * How far and how closely `check` searches.
@@ -121,8 +119,6 @@ export interface CheckProgress extends SearchFigures {
   readonly turnsLookedUp: number;
   /** Different states of single nodes, summed over all nodes. */
   readonly nodeStates: number;
-  /** Always 1: a search runs on one core. */
-  readonly cores: number;
 }
 
 /**
@@ -208,32 +204,30 @@ export interface CheckResult extends CheckProgress {
  * if (violation !== undefined) throw new Error(violationInWords(violation));
  * console.log(verdict); // "holds": every reachable state was checked
  */
-export async function check<Read = never, Use extends unknown = null>(
+export async function check(
   definition: WorldDefinition,
-  options: OptionsParameter<
-    CheckOptions<Widened<DurationLike, Read>>,
-    "closely" | "deployed" | "faults" | "firings" | "maxSeconds",
-    Use
-  > = {},
+  options: CheckOptions<DurationLike> = {},
 ): Promise<CheckResult> {
-  const screened = screenOptions("the check", options, laterOptionTypes);
-  const { deployed } = screened;
-  if (deployed === undefined) return explore(definition, screened);
+  validateOptions("the check", options, checkOptionTypes);
+  const { deployed } = options;
+  if (deployed === undefined) return explore(definition, options);
   const { checkDeployment } = await import("./check-deployment.ts");
   const { Deployment } = await import("./deploy/deployment.ts");
-  return checkDeployment(definition, await Deployment.load(deployed, deployed.file, definition), screened);
+  return checkDeployment(definition, await Deployment.load(deployed, deployed.file, definition), options);
 }
 
-const laterOptionTypes: Readonly<Record<string, OptionType>> = {
-  deployed: [
-    "an object with `release` and `file`",
-    (value) => [Object(value).release, Object(value).file].every((each) => typeof each === "string"),
-  ],
-  faults: ["a list", (value) => Symbol.iterator in Object(value)],
-  // Digits in a string have always worked here.
-  firings: aNumberOrDigits,
-  maxSeconds: [
-    "a length of time",
-    (value) => value === null || ["number", "string"].includes(typeof value) || isTemporalDuration(value),
-  ],
+const checkOptionTypes: OptionTypes<CheckOptions> = {
+  maxStates: "a number",
+  maxSeconds: ["a duration", null],
+  maxDepth: "a number",
+  persistence: ["ken", "none"],
+  faults: "a list of strings",
+  crashes: "a number",
+  walk: { steps: "a number", seed: "a number", maxSteps: "a number", shrink: "a boolean" },
+  closely: "a boolean",
+  firings: ["a number", "digits"],
+  from: "an object",
+  deployed: { release: "a string", file: "a string", rollback: "a boolean", order: "a list of strings" },
+  signal: "an object",
+  onProgress: "a function",
 };

@@ -89,7 +89,6 @@ async function passOf(
     ...figures,
     seconds: watch.seconds,
     ...model.turnCounts(),
-    cores: 1,
   });
   const searched = await searchWorld(definition, options, watch, (model, figures) =>
     options.onProgress?.(progressOf(model, figures)),

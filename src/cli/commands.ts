@@ -41,8 +41,6 @@ const groups: Readonly<Record<string, CommandLoaders>> = {
   "Handle work that waits or has failed": {
     dead: () => import("./operate/dead.ts"),
     calls: () => import("./operate/calls.ts"),
-    // The earlier name of `calls`.
-    frames: () => import("./operate/calls.ts"),
     timers: () => import("./operate/timers.ts"),
     effects: () => import("./operate/effects.ts"),
     peers: () => import("./operate/peers.ts"),
@@ -60,9 +58,8 @@ const groups: Readonly<Record<string, CommandLoaders>> = {
 
 export const commands: CommandLoaders = Object.assign({}, ...Object.values(groups));
 
-/** Loads these commands, once each even if one has two names. */
 export async function loadCommands(loaders = commands): Promise<CommandSpec[]> {
-  return [...new Set(await Promise.all(Object.values(loaders).map(async (load) => (await load()).command)))];
+  return Promise.all(Object.values(loaders).map(async (load) => (await load()).command));
 }
 
 /** Loads every command, and returns them by heading. */

@@ -4,12 +4,13 @@
  * a node begins here. The file of a command, with its imports, is only loaded when that command is used.
  */
 import { MaceKenError } from "../base/error.ts";
+import { hintForUnknown } from "../base/removed-names.ts";
 import type { CommandSpec } from "./command/command.ts";
 import { commands, loadGroups } from "./commands.ts";
 import { exitCodeOf } from "./command/exit-codes.ts";
 import { withLogOption } from "./command/log-option.ts";
 import { print, printError } from "./command/output.ts";
-import { cleanArguments, parseCommand, suggestion } from "./command/parse.ts";
+import { cleanArguments, parseCommand } from "./command/parse.ts";
 
 async function main(args: readonly string[]): Promise<number> {
   const [name, ...rest] = args;
@@ -38,7 +39,7 @@ async function find(name: string): Promise<CommandSpec> {
   if (Object.hasOwn(commands, name)) return withLogOption((await commands[name]!()).command);
   throw new MaceKenError(
     "MK_USAGE",
-    `there is no command ${JSON.stringify(name)}${suggestion(name, Object.keys(commands), "")}`,
+    `there is no command ${JSON.stringify(name)}${hintForUnknown("maceken", name, Object.keys(commands))}`,
   );
 }
 

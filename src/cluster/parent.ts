@@ -170,7 +170,6 @@ class Parent {
       url,
       name: this.#runOptions.name,
       version,
-      takeBack: this.#runOptions.takeBack === true,
       takeBackFrom: this.#runOptions.takeBackFrom,
       signal: ending.signal,
       tryOn: async (directory) => (await tryApp(processes.launched, directory)).fromVersion,

@@ -4,6 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { MaceKenError } from "../base/error.ts";
+import { validateOptions } from "../base/options.ts";
 import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bundler.ts";
 import { inlineMap } from "./text/inline-map.ts";
 
@@ -64,7 +65,8 @@ export interface EsbuildPlugin {
  *   plugins: [maceken()],
  * });
  */
-export function maceken(): EsbuildPlugin {
+export function maceken(options?: Readonly<Record<string, undefined>>): EsbuildPlugin {
+  validateOptions("maceken/esbuild", options, {});
   return {
     name: "maceken",
     setup({ initialOptions, onLoad, onResolve }) {

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
+import { validateOptions } from "../base/options.ts";
 import { runtimeModule } from "./compile-for-bundler.ts";
 import { isRuntimeFile } from "./loader/runtime-files.ts";
 import { compileModule } from "./module/compile-module.ts";
@@ -62,7 +63,9 @@ export interface JestOptions {
  * const options: JestOptions = { after: "ts-jest" };
  * export default { transform: { "\\.ts$": ["maceken/jest", options] } }; // jest.config.ts
  */
-export function createTransformer({ after }: JestOptions): Required<Omit<Transformer, "createTransformer">> {
+export function createTransformer(given: JestOptions): Required<Omit<Transformer, "createTransformer">> {
+  validateOptions("maceken/jest", given, { after: ["a string", "a list"] });
+  const { after } = given;
   let earlier: Transformer | undefined;
   const [name, settings] = typeof after === "string" ? [after, {}] : after;
   const load = (rootDir: string): Transformer => {

@@ -9,6 +9,7 @@ import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bund
 import type { CompiledModule } from "./module/compile-module.ts";
 import { avoidingGaps } from "./text/map-gaps.ts";
 import { isTypeScript } from "./text/module-format.ts";
+import { validateOptions } from "../base/options.ts";
 
 interface ProcessSettings {
   execArgv: string[];
@@ -50,7 +51,8 @@ export interface VitePlugin {
  * import { maceken } from "maceken/vite";
  * export default defineConfig({ plugins: [maceken()] });
  */
-export function maceken(): VitePlugin {
+export function maceken(options?: Readonly<Record<string, undefined>>): VitePlugin {
+  validateOptions("maceken/vite", options, {});
   // Only Vite asks for settings.
   let isInVite = false;
   let isServed = false;

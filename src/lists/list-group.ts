@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { describeAs } from "../codec/value-path.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
-import type { Bounds, Group, ListPage, Pageable } from "../service/list.ts";
+import type { Group, ListPage, Pageable } from "../service/list.ts";
 import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
 import { startSleep } from "../turn/running/turn-facade.ts";
 import { listsOf, type RowSource } from "../turn/current/turn-keys.ts";
@@ -29,7 +29,8 @@ import {
   positionsOfPage,
   type Range,
   rangeAfter,
-  rangeOf,
+  rangeOfLoop,
+  type LoopBounds,
   rangeOfPage,
   rangeToLastRow,
   readPage,
@@ -66,9 +67,11 @@ export class ListGroup implements Group<unknown, unknown> {
     return withCursor(page);
   }
 
-  pages(options?: Bounds<unknown> & { readonly fixedEnd?: boolean | undefined }): AsyncIterable<unknown[]> {
-    const { fixedEnd, ...bounds } = options ?? {};
-    const range: LoopRange = { ...rangeOf(this.list, bounds), ...((fixedEnd ?? true) && { fixedEnd: true }) };
+  pages(bounds?: LoopBounds): AsyncIterable<unknown[]> {
+    const range: LoopRange = {
+      ...rangeOfLoop(this.list, bounds),
+      ...((bounds?.fixedEnd ?? true) && { fixedEnd: true }),
+    };
     return new ListPages(this, range) as unknown as AsyncIterable<unknown[]>;
   }
 }

@@ -5,6 +5,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
 import { escapeText, unescapeText } from "../base/service-key.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 import type { Bounds } from "../service/list.ts";
 import type { RowSource } from "../turn/current/turn-keys.ts";
 import type { RowRange } from "../turn/state/live-reads.ts";
@@ -29,7 +30,20 @@ export interface Range extends PositionAge {
   readonly types?: BoundTypes;
 }
 
+export type LoopBounds = Bounds<unknown> & { readonly fixedEnd?: boolean | undefined };
 export type PageBounds = Bounds<unknown> & { readonly offset?: number | undefined };
+
+/** JSON turns an argument that was left out into null. A cursor comes from outside, so a wrong one is a Rejection. */
+const commonTypes: OptionTypes<Bounds<unknown>> = {
+  from: "anything",
+  below: "anything",
+  reverse: ["a boolean", null],
+  after: "anything",
+  until: "anything",
+  limit: ["a number", null],
+};
+const pageTypes: OptionTypes<PageBounds> = { ...commonTypes, offset: ["a number", null] };
+const loopTypes: OptionTypes<LoopBounds> = { ...commonTypes, fixedEnd: ["a boolean", null] };
 
 interface BoundTypes {
   readonly from: string | undefined;
@@ -54,14 +68,12 @@ interface EncodedPage extends Pick<PageOfRows, "last" | "read"> {
  * `id`: of the list. With `takesPlaces`, a cursor may have a place (scan/row-sinks.ts) as its position. Errors:
  * MK_USAGE, and a Rejection for a cursor that no page has returned.
  */
-export function rangeOf(id: string, bounds: Bounds<unknown> | undefined, takesPlaces = false): Range {
+function rangeOf(id: string, bounds: Bounds<unknown> | undefined, takesPlaces = false): Range {
   const refuse = (what: string): Error =>
     invalidBounds(id, what, `Pass { from, below, reverse, after, limit }, with a limit from 1 to ${maxLimit}.`);
-  const { from, below, reverse, after, until, limit, ...others } = bounds ?? {};
-  for (const name in others) throw refuse(`the unknown option ${JSON.stringify(name)}`);
+  const { from, below, reverse, after, until, limit } = bounds ?? {};
   const size = limit ?? (isCursorGiven(until) ? maxLimit : defaultLimit);
-  if (!Number.isInteger(size) || size < 1 || size > maxLimit)
-    throw refuse(typeof size === "number" ? `the limit ${size}` : "a limit that is not a number");
+  if (!Number.isInteger(size) || size < 1 || size > maxLimit) throw refuse(`the limit ${size}`);
   // JSON turns an argument that was left out into null, so null means no bound.
   const start = from === undefined || from === null ? "" : encodeOrder(from, refuse);
   const end = below === undefined || below === null ? afterAll : encodeOrder(below, refuse);
@@ -73,17 +85,22 @@ export function rangeOf(id: string, bounds: Bounds<unknown> | undefined, takesPl
 
 /** Like `rangeOf`, for a single page, which may have an offset. */
 export function rangeOfPage(id: string, bounds: PageBounds | undefined, takesPlaces = false): Range {
-  const { offset, ...others } = bounds ?? {};
-  const count = offset ?? 0;
-  if (count === 0) return rangeOf(id, others, takesPlaces);
+  validateOptions(`a page of the list ${id}`, bounds, pageTypes);
+  const count = bounds?.offset ?? 0;
+  if (count === 0) return rangeOf(id, bounds, takesPlaces);
   if (Number.isInteger(count) && count > 0 && count <= maxOffset)
-    return { ...rangeOf(id, others, takesPlaces), offset: count };
-  const what = typeof count === "number" ? `the offset ${count}` : "an offset that is not a number";
+    return { ...rangeOf(id, bounds, takesPlaces), offset: count };
   throw invalidBounds(
     id,
-    what,
+    `the offset ${count}`,
     `Pass an offset from 0 to ${maxOffset}. To go further, pass the cursor \`next\` as \`after\`.`,
   );
+}
+
+/** Like `rangeOf`, for a loop over all pages. */
+export function rangeOfLoop(id: string, bounds: LoopBounds | undefined): Range {
+  validateOptions(`a loop over the list ${id}`, bounds, loopTypes);
+  return rangeOf(id, bounds);
 }
 
 function invalidBounds(id: string, what: string, remedy: string): MaceKenError {

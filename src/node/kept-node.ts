@@ -9,6 +9,7 @@
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { setImmediate } from "../base/timers-node.ts";
+import { validateCallOptions } from "./clients/local-client.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { backpressureOutcome } from "../kernel/contract/kernel-input.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
@@ -17,7 +18,7 @@ import type { CallOptions, MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { nodeInternals, standFor } from "./node.ts";
 import { EditedApps, forgetMissingFiles } from "./running/edited-apps.ts";
-import { adoptServer, type Host, hostKey, isUnboundServer } from "./running/hosting.ts";
+import { adoptServer, type Host, hostKey } from "./running/hosting.ts";
 import type { Submit } from "./handover/conversation.ts";
 import type { GivenNodeOptions } from "./running/node-options.ts";
 import type { RunningNode } from "./running/running-node.ts";
@@ -150,7 +151,7 @@ export class KeptNode<S> {
   async #startInServer(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
     if (options.server !== this.#host?.server.server) {
       await this.#closeServer();
-      const server = options.http === undefined ? undefined : await adoptServer(options.server);
+      const server = await adoptServer(options.server);
       this.#host = server && { server, restart: (storedVersion) => this.#restart(storedVersion) };
     }
     const hosted = this.#host === undefined ? options : { ...options, [hostKey]: this.#host };
@@ -163,11 +164,6 @@ export class KeptNode<S> {
         ready: options.serverReady,
         onNote,
       });
-      if (options.http === undefined && isUnboundServer(options.server))
-        onNote({
-          level: "warn",
-          message: "`server` is ignored, because `http` does not say where it should listen",
-        });
       return node;
     } catch (error) {
       if (this.#node === undefined) await this.#closeServer();
@@ -251,8 +247,10 @@ export class KeptNode<S> {
   }
 
   readonly calls: NodeCalls<S> = {
-    client: (target: string, options?: CallOptions) =>
-      clientOrKeys(appOf(this.#options), target, (service) => this.#client(service, options)) as never,
+    client: (target: string, options?: CallOptions) => {
+      validateCallOptions(options);
+      return clientOrKeys(appOf(this.#options), target, (service) => this.#client(service, options)) as never;
+    },
     fetch: (request, ...native) => this.#use((node) => node.fetch(request, ...native)),
     middleware: (request, response, next) => this.#middleware("middleware", request, response, next),
     admin: ((request: Request, response: never, next?: () => void) =>

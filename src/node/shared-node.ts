@@ -12,10 +12,8 @@ import { clientOrKeys } from "./clients/client-target.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
-import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
+import { type GivenNodeOptions, validateNodeOptions } from "./running/node-options.ts";
 import { appOf } from "./start-once.ts";
-import type { AndErased, OptionsParameter, OrErased } from "../service/foreign-options.ts";
-import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
  * A node that starts when it is first used. If the start fails, the call gets the error, and the next one tries again.
@@ -48,14 +46,11 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.started();
  * await node.stop();
  */
-export function sharedNode<S, Read = never, Use extends unknown = null>(
-  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use> & AndErased<GivenNodeOptions<any>, Use>,
-): OrErased<SharedNode<S>, SharedNode<any>, Use>;
-export function sharedNode<S>(ofProgram: GivenNodeOptions<S>): SharedNode<S> {
-  const options = screenNodeOptions(ofProgram);
+export function sharedNode<S>(options: GivenNodeOptions<S>): SharedNode<S> {
+  validateNodeOptions(options);
   const app = appOf(options);
   if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild(app);
-  const given = { ...options, onFatal: options.onFatal ?? endProcess };
+  const given = { ...options, onFatal: options.onFatal || endProcess };
   let kept = nodes.get(options.name) as KeptNode<S> | undefined;
   if (kept === undefined || kept.isStopped) {
     kept = new KeptNode(given);

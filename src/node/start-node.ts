@@ -7,10 +7,8 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { KeptNode } from "./kept-node.ts";
 import { isInDevelopment } from "./running/edited-apps.ts";
 import { isUnboundServer } from "./running/hosting.ts";
-import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
+import { type GivenNodeOptions, validateNodeOptions } from "./running/node-options.ts";
 import { appOf, startOnce } from "./start-once.ts";
-import type { AndErased, OptionsParameter, OrErased } from "../service/foreign-options.ts";
-import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
  * Starts a node in this process: with the state in its data directory, or a new one if the directory is empty. Resolves when the node accepts
@@ -26,12 +24,9 @@ import { screenNodeOptions } from "./running/option-types.ts";
  *   http: "127.0.0.1:8080",
  * });
  */
-export function startNode<S, Read = never, Use extends unknown = null>(
-  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use> & AndErased<GivenNodeOptions<any>, Use>,
-): Promise<OrErased<MaceNode<S>, MaceNode<any>, Use>>;
-export async function startNode<S>(given: GivenNodeOptions<S>): Promise<MaceNode<S>> {
+export async function startNode<S>(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
   try {
-    const options = screenNodeOptions(given);
+    validateNodeOptions(options);
     const follows = options?.followEdits ?? isInDevelopment(appOf(options));
     if (follows === true) return await KeptNode.following(options);
     return await (isUnboundServer(options.server) ? new KeptNode(options).started() : startOnce(options));

@@ -6,7 +6,7 @@ import { durationRemedy, maxTimerMs, millisecondsOf, type DurationLike } from ".
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import { formatGiven } from "../base/visible-text.ts";
-import type { Widened } from "../service/widened.ts";
+import { validateOptions } from "../base/options.ts";
 import type { DatabaseEffects, StoredMessage } from "../library/database/database-messages.ts";
 import { findChangedNumber } from "../node/http/json-arguments.ts";
 import { effect, hookEffect } from "../service/effect.ts";
@@ -69,10 +69,11 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
  *   .service("database", () => new DatabaseMessages())
  *   .outside(postgresMessages(pool));
  */
-export function postgresMessages<Read = never>(
+export function postgresMessages(
   pool: PostgresPool<unknown>,
-  options: { readonly pollMs?: Widened<DurationLike, Read> | undefined } = {},
+  options: { readonly pollMs?: DurationLike | undefined } = {},
 ): DatabaseEffects {
+  validateOptions("postgresMessages", options, { pollMs: "a duration" });
   const { pollMs = 500 } = options ?? {};
   surviveLostConnections(pool);
   const maxPollMs = millisecondsOf(pollMs);

@@ -7,12 +7,12 @@
 import type { DurationLike } from "../base/duration.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
-import type { Widened } from "../service/widened.ts";
+import { validateOptions } from "../base/options.ts";
 import { readMessageValue } from "../codec/message-reader.ts";
 import { writeMessageValue } from "../codec/message-writer.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { effect, hookEffect, withFunction, type EffectOptions } from "../service/effect.ts";
+import { effect, effectOptionTypes, hookEffect, withFunction, type EffectOptions } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
 import {
   borrow,
@@ -25,7 +25,6 @@ import {
   type PostgresClient,
   type PostgresPool,
 } from "./pool.ts";
-import type { AndErased, OptionsParameter, OrErased } from "../service/foreign-options.ts";
 
 /**
  * `result` is null only until the program's SQL has run, within the same transaction, so nobody else sees a row without
@@ -81,26 +80,12 @@ type TransactionEffect<F> = (
  *   ),
  * };
  */
-export function transaction<
-  C extends PostgresClient,
-  F extends (client: C, ...args: never[]) => unknown,
-  Read = never,
-  Use extends unknown = null,
->(
-  pool: PostgresPool<C> & AndErased<PostgresPool<any>, Use>,
-  work: F & AndErased<(...args: any[]) => any, Use>,
-  options?: OptionsParameter<
-    EffectOptions<any[], Widened<DurationLike, Read>>,
-    "rate" | "markStarts",
-    Use,
-    Omit<EffectOptions<any[], DurationLike>, "perKey" | "rate" | "markStarts"> & object
-  >,
-): OrErased<TransactionEffect<F>, (args: any, context: EffectContext) => unknown, NoInfer<Use>>;
-export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown, Read = never>(
+export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown>(
   pool: PostgresPool<C>,
   work: F,
-  options?: EffectOptions<any[], Widened<DurationLike, Read>>,
+  options?: EffectOptions<any[], DurationLike, { readonly concurrency?: number | undefined }>,
 ): TransactionEffect<F> {
+  validateOptions("an effect", options, effectOptionTypes);
   surviveLostConnections(pool);
   /** Keys that no retry can use any more, and that later transactions remove. */
   const old: string[] = [];

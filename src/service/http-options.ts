@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Rejection } from "../base/rejection.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 import type { Identity } from "./turn-context.ts";
 
 /** The platform's Request and Response, if their types are available: the folders without I/O are compiled without them. */
@@ -124,11 +125,19 @@ export interface OpenApiOptions {
   readonly securitySchemes?: Readonly<Record<string, object>> | undefined;
 }
 
-const openApiTypes: Readonly<Record<string, string>> = {
-  title: "string",
-  description: "string",
-  public: "boolean",
-  securitySchemes: "object",
+const openApiTypes: OptionTypes<OpenApiOptions> = {
+  title: "a string",
+  description: "a string",
+  public: "a boolean",
+  securitySchemes: "an object",
+};
+
+const httpOptionTypes: OptionTypes<HttpOptions<unknown>> = {
+  authenticate: "a function",
+  status: "a function",
+  basePath: "a string",
+  exactPaths: "a boolean",
+  openapi: ["a boolean", openApiTypes],
 };
 
 /** Undefined if the app serves no document. */
@@ -138,27 +147,12 @@ export function openApiOptionsOf(http: HttpOptions<unknown> | undefined): OpenAp
 
 /** Errors: MK_APP_INVALID. */
 export function checkedHttpOptions<U>(options: HttpOptions<U>): HttpOptions<U> {
-  const { authenticate, status, basePath, exactPaths = false, openapi = false, ...others } = options;
-  const [other] = Object.keys(others);
-  if (other !== undefined) throw invalid(`has no option ${JSON.stringify(other)}`);
-  for (const [name, hook] of Object.entries({ authenticate, status }))
-    if (hook !== undefined && typeof hook !== "function") throw invalid(`needs a function as \`${name}\``);
-  if (typeof exactPaths !== "boolean") throw invalid("needs true or false as `exactPaths`");
-  const path = typeof basePath === "string" ? basePath.trim().replace(/\/$/, "") : basePath;
-  if (path !== undefined && (String(basePath).trim() === "" || !/^(?:\/[^/?#]+)*$/.test(path)))
-    throw invalid(`needs a path such as "/api" as \`basePath\`, not ${JSON.stringify(basePath)}`);
-  if (typeof openapi !== "boolean" && (typeof openapi !== "object" || openapi === null))
-    throw invalid("needs true or an object as `openapi`");
-  for (const [name, value] of Object.entries(openapi)) {
-    if (!Object.hasOwn(openApiTypes, name)) throw invalid(`has no option ${JSON.stringify(name)} in \`openapi\``);
-    if (value !== undefined && typeof value !== openApiTypes[name])
-      throw invalid(`needs the type ${openApiTypes[name]} as \`openapi.${name}\``);
-  }
+  validateOptions("app(…).http", options, httpOptionTypes, "MK_APP_INVALID");
+  const { basePath } = options;
+  const path = basePath?.trim().replace(/\/$/, "");
+  if (path !== undefined && (basePath?.trim() === "" || !/^(?:\/[^/?#]+)*$/.test(path)))
+    throw new MaceKenError("MK_APP_INVALID", 'app(…).http needs a path such as "/api" as `basePath`', {
+      remedy: 'Write app({ version }).http({ basePath: "/api" }).',
+    });
   return path === basePath ? options : { ...options, basePath: (path || undefined) as typeof basePath };
-}
-
-function invalid(why: string): MaceKenError {
-  return new MaceKenError("MK_APP_INVALID", `app(…).http ${why}`, {
-    remedy: 'Write app({ version }).http({ authenticate, status, basePath: "/api" }).',
-  });
 }

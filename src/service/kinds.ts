@@ -17,6 +17,7 @@ import { definitionOfList, type ListDefinition } from "./list.ts";
 import type { ServiceClass } from "./messages.ts";
 import { validateEntries } from "./message-table.ts";
 import { type DurationLike, durationRemedy, isTemporalDuration, millisecondsOf } from "../base/duration.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 
 /**
  * Options of a kind of keys.
@@ -58,6 +59,14 @@ export interface KindOptions {
       }
     | undefined;
 }
+
+const kindOptionTypes: OptionTypes<KindOptions> = {
+  was: ["a string", "a list of strings"],
+  wasUnnamed: "a boolean",
+  sleep: "a boolean",
+  needsOwner: "a boolean",
+  history: ["a duration", { keep: "a duration", hide: "a list of strings", show: "a list of strings" }],
+};
 
 export type KindClass = ServiceClass & (new (...params: string[]) => object);
 
@@ -142,6 +151,7 @@ export class Kinds {
 
   /** Returns these kinds and one more. Errors: MK_SERVICE_INVALID. */
   with(path: string, type: unknown, options: KindOptions = {}): Kinds {
+    validateOptions(`the kind ${JSON.stringify(path)}`, options, kindOptionTypes, "MK_SERVICE_INVALID");
     const [, first, firstParam, second, secondParam] = pathPattern.exec(path) ?? [];
     if (first === undefined || firstParam === undefined)
       throw invalid(path, "is not a path", 'Write "orgs/:org", or below an owner "orgs/:org/tickets/:id".');
@@ -384,11 +394,7 @@ function readOptions(
   options: KindOptions,
   hasOwner: boolean,
 ): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner" | "history" | "given"> {
-  const { wasUnnamed, sleep = true, needsOwner = hasOwner, history, was: _, ...others } = options;
-  const [other] = Object.keys(others);
-  if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
-  if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");
-  if (typeof needsOwner !== "boolean") throw invalid(path, "was given a `needsOwner` that is neither true nor false");
+  const { wasUnnamed, sleep = true, needsOwner = hasOwner, history } = options;
   return {
     wasUnnamed: wasUnnamed === true,
     sleeps: sleep,
@@ -400,16 +406,11 @@ function readOptions(
 
 function readHistoryOption(path: string, given: KindOptions["history"]): KindDefinition["history"] {
   if (given === undefined) return undefined;
-  const isLongForm = typeof given === "object" && given !== null && !isTemporalDuration(given);
-  const { keep, hide = [], show = [], ...others } = isLongForm ? given : { keep: given };
-  const [other] = Object.keys(others);
-  if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)} in its \`history\``);
+  const isLongForm = typeof given === "object" && !isTemporalDuration(given);
+  const { keep, hide = [], show = [] } = isLongForm ? given : { keep: given };
   const keepMs = millisecondsOf(keep);
   if (!(keepMs > 0 && keepMs < Infinity))
     throw invalid(path, 'needs a duration above 0 for its `history`, as in "30 d" or { keep: "30 d" }', durationRemedy);
-  for (const [option, names] of Object.entries({ hide, show }))
-    if (!Array.isArray(names) || names.some((name) => typeof name !== "string"))
-      throw invalid(path, `was given a \`history\` whose \`${option}\` is not a list of names`);
   return { keepMs, hide: [...hide], show: [...show] };
 }
 

@@ -1,10 +1,10 @@
 /** Reads what a class declares about its messages: which there are, who may send them, and which exclude each other. Needs no turn. */
 import type { MaceKenError } from "../base/error.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 import type { MessageEntry, ServiceClass } from "./messages.ts";
 import { refusedOrigin, unknownMethod, unknownService } from "./refusal-texts.ts";
 import { classOfService } from "./service-class.ts";
 import type { Sender } from "./turn-context.ts";
-import { aBoolean, type OptionTypes, type OptionType, screenOptions } from "./foreign-options.ts";
 
 const plainEntry: MessageEntry = {};
 
@@ -81,28 +81,25 @@ export function needsLock({ exclusive }: ServiceClass, method: string): boolean 
   return messages === true || messages.includes(method);
 }
 
-function oneOf(...words: readonly string[]): OptionType {
-  return [`"${words.join('" or "')}"`, (value) => words.includes(value as string)];
-}
-
 const entryTypes: OptionTypes<MessageEntry> = {
-  args: null,
-  answer: null,
-  guard: null,
-  otherwise: oneOf("drop", "reject", "defer"),
-  from: oneOf("peers", "http", "program", "any"),
-  failure: oneOf("answer", "hold"),
-  readOnly: aBoolean,
-  creates: aBoolean,
+  args: "a list",
+  // The schemas of ArkType are functions.
+  answer: ["an object", "a function"],
+  guard: "a function",
+  otherwise: ["drop", "reject", "defer"],
+  from: ["peers", "http", "program", "any"],
+  failure: ["answer", "hold"],
+  readOnly: "a boolean",
+  creates: "a boolean",
 };
 
 /** The classes whose entries are valid. Each new key asks for its class. */
 const validated = new WeakSet<ServiceClass>();
 
-/** Errors: MK_SERVICE_INVALID for an unknown option in `messages`. */
+/** Errors: MK_SERVICE_INVALID for an invalid option in `messages`. */
 export function validateEntries(type: ServiceClass): void {
   if (validated.has(type)) return;
   for (const [method, entry] of Object.entries(type.messages ?? {}))
-    screenOptions(`the message ${type.name}.${method}`, entry, entryTypes, "MK_SERVICE_INVALID");
+    if (entry !== true) validateOptions(`the message ${type.name}.${method}`, entry, entryTypes, "MK_SERVICE_INVALID");
   validated.add(type);
 }

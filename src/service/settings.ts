@@ -5,7 +5,10 @@ import { formatGiven } from "../base/visible-text.ts";
 import { checkedCron, cronWarning } from "./cron-expression.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "./size.ts";
 import type { CronExpression } from "./turn-context.ts";
-import type { WithWarnings } from "./foreign-options.ts";
+
+interface WithWarnings {
+  readonly process?: { emitWarning?(warning: string, type: string): void };
+}
 
 /**
  * Checks that a setting is a duration with its unit, such as `4h`, `1 day`, `1h30m` or `PT30S`, and returns it in the form "4 h". Call it at the top

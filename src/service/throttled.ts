@@ -3,6 +3,7 @@ import { type DurationLike, durationRemedy, millisecondsOf } from "../base/durat
 import { MaceKenError } from "../base/error.ts";
 import { recogniseCopies } from "../base/other-copy.ts";
 import { formatGiven } from "../base/visible-text.ts";
+import { validateOptions } from "../base/options.ts";
 
 const defaultAfterMs = 1_000;
 
@@ -35,10 +36,11 @@ export class Throttled extends Error {
     after?: DurationLike,
     options?: { readonly only?: "key" | undefined; readonly certainlyDidNotRun?: boolean | undefined },
   ) {
+    validateOptions("`Throttled`", options, { only: "key", certainlyDidNotRun: "a boolean" });
     const afterMs = validateAfter(after);
     super(`the provider takes no more requests for ${afterMs} ms`);
     this.afterMs = afterMs;
-    this.only = validateOnly(options?.only);
+    this.only = options?.only;
     if (options?.certainlyDidNotRun === true) this.certainlyDidNotRun = true;
   }
 
@@ -57,9 +59,4 @@ function validateAfter(after: DurationLike | undefined): number {
   throw new MaceKenError("MK_USAGE", `\`Throttled\` needs a length of time, not ${formatGiven(after)}`, {
     remedy: durationRemedy,
   });
-}
-
-function validateOnly(only: "key" | undefined): "key" | undefined {
-  if (only === undefined || only === "key") return only;
-  throw new MaceKenError("MK_USAGE", `\`only\` of \`Throttled\` must be "key", not ${formatGiven(only)}`);
 }

@@ -4,8 +4,8 @@
  */
 import { type DurationLike, optionMs } from "../base/duration.ts";
 import type { Outcome } from "../base/rejection.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 import type { AppDefinition } from "../service/app.ts";
-import type { Widened } from "../service/widened.ts";
 import { SeededChoices } from "./time/choices.ts";
 import {
   drawPlan,
@@ -23,7 +23,6 @@ import { World, type Seen, type WorldOptions } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
-import { aNumberOrDigits, type OptionsParameter, screenOptions } from "../service/foreign-options.ts";
 
 /**
  * Which runs `simulate` makes, and what goes wrong in them.
@@ -237,15 +236,12 @@ const livelockLines = 300;
  *     `${violation.property}: ${violation.what}, seed ${violation.seed}`,
  *   );
  */
-export async function simulate<Read = never, Use extends unknown = null>(
+export async function simulate(
   definition: WorldDefinition,
-  given:
-    | OptionsParameter<SimulateOptions<Widened<DurationLike, Read>>, "maxTurnsInARow", Use>
-    | InternalOptions<Widened<DurationLike, Read>> = {},
+  given: SimulateOptions<DurationLike> | InternalOptions<DurationLike> = {},
 ): Promise<SimulationResult> {
-  const options: InternalOptions<DurationLike> = screenOptions("the simulation", given, {
-    maxTurnsInARow: aNumberOrDigits,
-  });
+  validateOptions("the simulation", given, simulateOptionTypes);
+  const options: InternalOptions<DurationLike> = given;
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
   const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set(), failedCalls: new FailedCalls() };
@@ -281,6 +277,29 @@ export async function simulate<Read = never, Use extends unknown = null>(
     alwaysFailed: seen.failedCalls.alwaysFailed,
   };
 }
+
+const simulateOptionTypes: OptionTypes<InternalOptions> = {
+  seed: "a number",
+  seeds: "a number",
+  faults: "a list of strings",
+  schedule: "a list",
+  maxFaults: "a number",
+  faultyMs: "a duration",
+  settleMs: "a duration",
+  connects: ["at once", "when needed"],
+  disks: ["simulated", "none"],
+  audit: ["full", "off"],
+  maxTurnsInARow: ["a number", "digits"],
+  reference: "a boolean",
+  shrink: "a boolean",
+  onTrace: "a function",
+  onProgress: "a function",
+  signal: "an object",
+  tampering: "an object",
+  limits: "an object",
+  logs: "a function",
+  atWork: "a function",
+};
 
 function resultOfRun({ timeline, clients }: World): Pick<SimulationResult, "traceHash" | "answers" | "unanswered"> {
   return {

@@ -1,7 +1,6 @@
 /** The types of `maceken/testing`: a system of nodes, typed by their apps. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Duration, DurationLike } from "../base/duration.ts";
-import type { Widened } from "../service/widened.ts";
 import type { App, NamedOf, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
 import type { ByKey, KindNames, ServiceIn } from "../service/kind-types.ts";
@@ -221,7 +220,7 @@ export interface System<A extends Apps> extends AsyncDisposable {
   /** The system's time, in ms since 1970. */
   now(): number;
   /** Lets time pass, with everything that becomes due in it, in order. */
-  advance<Read = never>(duration: Widened<DurationLike, Read>): Promise<void>;
+  advance(duration: DurationLike): Promise<void>;
   /**
    * Runs turn by turn, and stops right after the first one after which `holds` returns true. Time does not pass. What is under way goes on when the test waits
    * for something else. Rejects if the system is at rest and `holds` still returns false.
@@ -229,7 +228,7 @@ export interface System<A extends Apps> extends AsyncDisposable {
   waitUntil(holds: () => boolean): Promise<void>;
 
   /** Kills a node, as `kill -9` does. It starts again after a second of the system's time, or after `downMs`. */
-  crash<Read = never>(node: keyof A & string, options?: CrashOptions<Widened<DurationLike, Read>>): void;
+  crash(node: keyof A & string, options?: CrashOptions<DurationLike>): void;
   /**
    * Moves the part that has this key to another machine: it stops cleanly and starts again with its data, so `restarted` runs and volatile fields begin
    * again. Other parts go on, and no time passes. A node in one piece moves as a whole. For a kind, `key` is the first parameter of the path.

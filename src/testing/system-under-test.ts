@@ -9,8 +9,9 @@ import { nearestName } from "../base/near-names.ts";
 import { validatePartCount, partsDiffer } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { asText, formatGiven } from "../base/visible-text.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
-import { localClient } from "../node/clients/local-client.ts";
+import { localClient, validateCallOptions } from "../node/clients/local-client.ts";
 import { methodProxy } from "../node/clients/method-proxy.ts";
 import { statusChooser, type StatusChooser } from "../node/http/chosen-status.ts";
 import { loadRetired } from "../node/running/retired-modules.ts";
@@ -63,6 +64,17 @@ interface NodeBackup {
   /** The disk of each part. */
   readonly disks: readonly MemoryDisk[];
 }
+
+/** Settings that were read from JSON have null for those that are absent. */
+const systemOptionTypes: OptionTypes<SystemSettings> = {
+  effects: ["an object", null],
+  maxFakeWaitMs: ["a duration", null],
+  from: ["an object", null],
+  parts: ["an object", null],
+  now: ["an object", null],
+  seed: ["a number", "digits", null],
+  maxTurnsInARow: ["a number", "digits", null],
+};
 
 const defaultStartMs = Date.UTC(2030, 0, 1);
 const inspectBounds = { ...defaultBounds, depth: 20, items: 1_000 };
@@ -231,6 +243,7 @@ export class SystemUnderTest {
   }
 
   client(address: Address, options?: CallOptions): object {
+    validateCallOptions(options);
     return this.#useOrAskForKey(address, (node, service) => this.#clientOf(node, service, options));
   }
 
@@ -325,6 +338,7 @@ export class SystemUnderTest {
   }
 
   crash(name: string, options?: CrashOptions<DurationLike>): void {
+    validateOptions("a crash", options, { downMs: "a duration", key: "a string" });
     const { downMs = 1_000, key } = options ?? {};
     const node = this.#audited(this.#node(name));
     const ms = validateDurationMs(downMs, "downMs");
@@ -487,19 +501,13 @@ export async function systemOf(
   overrides?: MachineOverrides,
 ): Promise<SystemUnderTest> {
   const line = new TestLine();
-  // Settings that were read from JSON have null for those that are absent.
+  validateOptions("the system", options, systemOptionTypes);
   const settings: SystemSettings = Object.fromEntries(
     Object.entries(options ?? {}).filter(([, value]) => value !== null),
   );
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
   const { effects = {}, from = {}, parts = {}, now } = settings;
-  if (typeof settings.seed === "object")
-    throw new MaceKenError("MK_USAGE", `\`seed\` is a number, not ${formatGiven(settings.seed)}`);
-  if (typeof parts !== "object")
-    throw new MaceKenError("MK_USAGE", "`parts` has a number for each node", {
-      remedy: "Name the node, as in `parts: { carts: 2 }`.",
-    });
   const unknown = [effects, from, parts].flatMap(Object.keys).find((name) => !system.nodes.has(name));
   if (unknown !== undefined) throw noNode(unknown, [...system.nodes.keys()]);
   // A test runner may have a Date of its own.

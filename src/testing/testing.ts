@@ -17,7 +17,6 @@ export type {
   System,
   SystemOptions,
 } from "./system-types.ts";
-import { aNumberOrDigits, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
 
 /**
  * Starts a system of nodes for a test. It runs your services as in production, in memory: without ports, files and waiting. Time passes only in `advance`.
@@ -32,10 +31,7 @@ import { aNumberOrDigits, type OptionType, type OrEarlier, screenOptions } from 
  * await system.advance("1 d");
  * console.log(system.read("bank/bank").balance("ann"));
  */
-export function startSystem<const A extends Apps>(
-  apps: A,
-  options?: OrEarlier<SystemOptions<A>, "parts" | "maxTurnsInARow">,
-): Promise<System<A>>;
+export function startSystem<const A extends Apps>(apps: A, options?: SystemOptions<A>): Promise<System<A>>;
 /**
  * Starts the nodes of a world, as `maceken simulate` and `maceken check` take it from a file. Its `always` properties are checked after each turn: the test
  * fails if one does not hold, or if a handler throws anything but a Rejection. Effects without a fake have the outcomes that the world gives them.
@@ -58,14 +54,5 @@ export function startSystem<A extends Apps = Apps>(
   options?: SystemOptions<A>,
 ): Promise<System<A>>;
 export async function startSystem(given: object, options?: object): Promise<object> {
-  return systemOf(given, screenOptions("the system", options, laterOptionTypes));
+  return systemOf(given, options);
 }
-
-/** Null stands for an absent option. One number as `parts` is a mistake that is refused. */
-const laterOptionTypes: Readonly<Record<string, OptionType>> = {
-  parts: [
-    "a number for each node",
-    (value) => typeof value === "number" || (typeof value === "object" && !Array.isArray(value)),
-  ],
-  maxTurnsInARow: [aNumberOrDigits[0], (value) => value === null || aNumberOrDigits[1](value)],
-};

@@ -40,8 +40,7 @@ test("every code is used somewhere, and every code that is used is in the table"
   const used = new Set(sources.flatMap(({ text }) => [...text.matchAll(/"(MK_[A-Z_]+)"/g)].map((found) => found[1]!)));
   assert.deepEqual(
     table.filter((code) => !used.has(code)),
-    // Programs of released versions may name it.
-    ["MK_CORE_FAILED"],
+    [],
     "codes that nothing uses",
   );
   for (const { name, text } of sources) {

@@ -233,7 +233,7 @@ test("random walks and runs without Ken leave traces that are walked again", asy
       .replace(/\[\.\.\.world.*$/m, 'world.service<Bank>("bank/bank")!.accounts.has("ann"))],'),
   );
   assert.equal((await folder.ask("check", "kept.ts")).code, exitCode.ok);
-  const { code, stdout } = await folder.ask("check", "kept.ts", "--without-ken");
+  const { code, stdout } = await folder.ask("check", "kept.ts", "--without-durability");
   assert.equal(code, exitCode.violated, stdout);
   assert.match(stdout, /bank +crashes, and is born again, its state lost/);
   const replayed = await folder.ask("replay", "kept.trace.json");
@@ -343,7 +343,6 @@ test("what is no world is told with a remedy; wrong command lines do nothing", a
     [["check", "nowhere.ts"], /no file nowhere/],
     [["check", "good.ts", "--max-states", "many"], /--max-states must be a whole number, 0 or more, not "many"/],
     [["check", "good.ts", "--seed", "1"], /--walk STEPS/],
-    [["check", "good.ts", "--cores", "all"], /--cores must be a whole number/],
     [["check", "good.ts", "--walk", "9", "--max-depth", "1"], /--walk cannot be combined/],
     [["check", "good.ts", "--no-trace", "--trace", "x"], /--no-trace cannot be combined with --trace/],
     [["check", "good.ts", "--html", "nowhere/x.html"], /nowhere\/x\.html cannot be written/],
@@ -520,7 +519,6 @@ test("progress in one line, no longer than the terminal, and none elsewhere", ()
     turnsExecuted: 10,
     turnsLookedUp: 1000,
     nodeStates: 5,
-    cores: 1,
   };
   assert.equal(
     inOneLine(progress, 200 * 1024 * 1024),

@@ -233,7 +233,7 @@ test("a node grows in the middle of an erasure or a rebuild, and its lists follo
   await checkGrown("rebuilding-4", "next.ts", "--parts", "4");
   assert.equal(await firstRow(), "1");
   await desk.down();
-  await checkGrown("rebuilding-4", "--parts", "4", "--take-back");
+  await checkGrown("rebuilding-4", "--parts", "4", "--take-back-from", "2");
   assert.equal(await firstRow(), "title");
   await desk.down();
 });

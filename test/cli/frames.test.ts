@@ -49,7 +49,7 @@ test("calls that wait are listed with their functions, and cancelled", async () 
   const url = await node.url();
   const bought = call(url, "/shop/buy", "ann", 4);
   const list = async (...options: string[]): Promise<Report[]> =>
-    JSON.parse((await folder.run("frames", "ls", "data", "--json", ...options)).stdout) as Report[];
+    JSON.parse((await folder.run("calls", "ls", "data", "--json", ...options)).stdout) as Report[];
   let calls: Report[] = [];
   await until("both calls wait", async () => (calls = await list()).length === 2);
   const buy = calls.find(({ what }) => what === "shop.buy")!;
@@ -70,7 +70,7 @@ test("calls that wait are listed with their functions, and cancelled", async () 
   assert.match(buy.functions[0]!.file, /shop\.ts$/);
   assert.equal(buy.waitsFor[0], "reply of bank/shop.buy");
   assert.match(buy.waitsFor[1]!, /^until \d{4}-/);
-  const text = (await folder.run("frames", "ls", "data")).stdout;
+  const text = (await folder.run("calls", "ls", "data")).stdout;
   assert.match(
     text,
     new RegExp(
@@ -81,8 +81,8 @@ test("calls that wait are listed with their functions, and cancelled", async () 
   assert.match(text, /a call that nobody awaits, waits until .*\n {4}at Shop\.background/);
   assert.match((await folder.run("inspect", "data")).stdout, /suspended calls \(2\)\n[^]*shop\.buy, since/);
 
-  assert.equal((await folder.run("frames", "cancel", "data", "424242")).code, exitCode.usage);
-  const cancelled = await folder.run("frames", "cancel", "data", String(buy.id));
+  assert.equal((await folder.run("calls", "cancel", "data", "424242")).code, exitCode.usage);
+  const cancelled = await folder.run("calls", "cancel", "data", String(buy.id));
   assert.equal(cancelled.stdout, `cancelled ${buy.id}\n`);
   assert.match(cancelled.stderr, /^these messages go on.*\n {2}bank\/shop\.buy\n$/);
   assert.equal(((await bought).body as { code: string }).code, "MK_CANCELLED");
@@ -102,7 +102,7 @@ test("calls that wait are listed with their functions, and cancelled", async () 
   assert.equal((await list("--app", "shop.ts"))[0]!.functions[0]!.line, 17);
 
   // Nobody waits for the loop, so there is nothing to drain.
-  const draining = await folder.run("run", "shop.ts", "--name", "shop", "--data", "data", "--drain-frames");
+  const draining = await folder.run("run", "shop.ts", "--name", "shop", "--data", "data", "--drain-calls");
   assert.deepEqual([draining.code, draining.stdout.includes("no call is suspended any more")], [0, true]);
 });
 
@@ -123,7 +123,7 @@ test("calls behind a guard or an exclusive group are listed with what they wait 
   const node = folder.start(["run", "gate.ts", "--name", "gate", "--data", "data", "--http", "0"]);
   const url = await node.url();
   const list = async (...options: string[]): Promise<string> =>
-    (await folder.run("frames", "ls", "data", ...options)).stdout;
+    (await folder.run("calls", "ls", "data", ...options)).stdout;
   const count = async (): Promise<number> =>
     Number(/^maceken_deferred_messages\S* (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())![1]);
   const entered = call(url, "/gate/enter", "ann");

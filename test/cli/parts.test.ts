@@ -82,10 +82,10 @@ test("query sorts, limits and adds over all keys, and inspect finds the part of 
 });
 
 test("lists have the entries of all parts, and the log their turns by time", async () => {
-  for (const list of ["timers", "frames", "effects"])
+  for (const list of ["timers", "calls", "effects"])
     assert.deepEqual(partsOf(JSON.parse((await carts.ask(list, "ls", "data", "--json")).stdout)), [1, 2, 3]);
   assert.match(await carts.text("dead", "ls", "data"), /^3\/\d+ .*because of/m);
-  assert.match(await carts.text("frames", "ls", "data"), /^2\/\d+ {2}\w+\.wait/m);
+  assert.match(await carts.text("calls", "ls", "data"), /^2\/\d+ {2}\w+\.wait/m);
   const turns = (await carts.text("log", "data", "--json"))
     .trim()
     .split("\n")
@@ -102,7 +102,7 @@ test("IDs and options that cannot mean one part are refused, and change nothing"
     [["dead", "drop", "data", String(letters[0]!.id)], /PART\/NUMBER/],
     [["dead", "drop", "data", "4/1"], /from 0 to 3/],
     [["dead", "drop", "data", idsOf(letters)[0]!, "0/999"], /part 0: there is no dead letter 999/],
-    [["frames", "cancel", "data", "1/9998", "2/9999"], /no suspended call 1\/9998, 2\/9999\n/],
+    [["calls", "cancel", "data", "1/9998", "2/9999"], /no suspended call 1\/9998, 2\/9999\n/],
     [["effects", "pause", "data", "mial"], /no effect "mial"/],
     [["peers", "forget", "data", "carts.2"], /is a part of this node/],
     [["log", "data", "--from", "3"], /Name one part, from .*part-0 to .*part-3/],

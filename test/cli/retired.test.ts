@@ -49,7 +49,7 @@ test("a call that waits in a function that changes", async (t) => {
   folder.write("shop.ts", shop(v1, "{ version: 1 }"));
   let node = folder.start(run);
   void call(await node.url(), "/shop/take", "ann", 5).catch(() => {});
-  await until("the call waits", async () => (await folder.run("frames", "ls", "data")).stdout.includes("shop.take"));
+  await until("the call waits", async () => (await folder.run("calls", "ls", "data")).stdout.includes("shop.take"));
   await node.kill("SIGKILL");
   const fates = async (file: string): Promise<unknown> => {
     const tried = await folder.run("upgrade", "--dry-run", "data", file, "--json");

@@ -147,7 +147,7 @@ test("--wait waits for the parent before it, and --drain-calls for the calls of 
     /^maceken: counters ready, 2 parts, turn \d+, \d+ ms\nmaceken: no call is suspended any more\n$/,
   );
   assert.equal(code, exitCode.ok);
-  assert.doesNotMatch((await folder.ask("frames", "data/part-1")).stdout, /nap/);
+  assert.doesNotMatch((await folder.ask("calls", "data/part-1")).stdout, /nap/);
 });
 
 test("the options of Node reach the parts, and the dashboard keeps its rules", async () => {

@@ -89,7 +89,7 @@ test("options that cannot work with parts are refused with the reason", async ()
   for (const [args, expected] of [
     [runArguments("none", 3), /--parts is 1, 2, 4, .* not 3/],
     [runArguments("none", 2, "--standby-reads"), /only the keys of its own part/],
-    [[...log, "--drain-frames"], /cannot tell when all parts are done/],
+    [[...log, "--drain-calls"], /cannot tell when all parts are done/],
     [[...log, "--wait"], /follows parts for as long as it runs/],
     [["dev", "counters.ts", "--parts", "carts=2"], /there is no node carts/],
   ] as const) {

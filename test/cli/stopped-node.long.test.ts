@@ -115,10 +115,10 @@ for (const signal of ["SIGKILL", "SIGTERM"] as const)
       await folder.say("effects", "drop", "data", await effectOf('mail("cid")')),
       /^1 effect is dropped; calls/,
     );
-    const frames = JSON.parse(await folder.say("frames", "ls", "data", "--json")) as { id: number; what: string }[];
+    const frames = JSON.parse(await folder.say("calls", "ls", "data", "--json")) as { id: number; what: string }[];
     const [dan] = frames.filter(({ what }) => what === "shop.wait");
     assert.match(
-      await folder.say("frames", "cancel", "data", String(dan!.id)),
+      await folder.say("calls", "cancel", "data", String(dan!.id)),
       /^cancelled \d+; they end when the node starts/,
     );
     assert.match(await folder.say("dead", "retry", "data", await idOf('"apple"')), /^dead letter \d+ runs again when/);
@@ -172,8 +172,8 @@ test("what was retried or cancelled while the node was stopped, and has no code 
   const before = await letters();
   await node.kill("SIGKILL");
   assert.match(await folder.say("dead", "retry", "data", "--all"), /^3 dead letters run again when the node starts\n/);
-  const frames = JSON.parse(await folder.say("frames", "ls", "data", "--json")) as { id: number; what: string }[];
-  await folder.say("frames", "cancel", "data", String(frames.find(({ what }) => what === "shop.wait")!.id));
+  const frames = JSON.parse(await folder.say("calls", "ls", "data", "--json")) as { id: number; what: string }[];
+  await folder.say("calls", "cancel", "data", String(frames.find(({ what }) => what === "shop.wait")!.id));
 
   folder.write(
     "shop.ts",

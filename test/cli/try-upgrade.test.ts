@@ -38,7 +38,7 @@ test("an upgrade and the way back are told beforehand, with the values that the 
     },
   ];
   await run(euros);
-  const up = tryUpgrade(data, programVersion(cents) as never, { takesBack: false });
+  const up = tryUpgrade(data, programVersion(cents) as never, {});
   assert.deepEqual([up.error, up.changed, up.services.born], [null, changed, ["audit"]]);
   assert.deepEqual(up.changedObjects, [
     {
@@ -57,15 +57,14 @@ test("an upgrade and the way back are told beforehand, with the values that the 
   ]);
   await run(cents);
 
-  assert.equal(tryUpgrade(data, programVersion(euros) as never, { takesBack: false }).error?.code, "MK_VERSION_LOWER");
-  const back = tryUpgrade(data, programVersion(euros) as never, { takesBack: true });
+  assert.equal(tryUpgrade(data, programVersion(euros) as never, {}).error?.code, "MK_VERSION_LOWER");
+  const back = tryUpgrade(data, programVersion(euros) as never, { takesBack: 2 });
   assert.deepEqual([back.error, back.changed, back.changedBefore], [null, [], changed]);
   assert.deepEqual(back.services, { born: [], removed: ["audit"], upgraded: [] });
   assert.deepEqual([back.waiting.timers.count, back.deadLetters], [1, ["timer audit.look (the service is removed)"]]);
-  assert.deepEqual(await run(euros, { takeBack: true }), [500, 800], "older code cannot undo what the newer one did");
+  assert.deepEqual(await run(euros, { takeBackFrom: 2 }), [500, 800], "older code cannot undo what the newer one did");
 
-  const again = (): number | undefined =>
-    tryUpgrade(data, programVersion(cents) as never, { takesBack: false }).upgradedBefore;
+  const again = (): number | undefined => tryUpgrade(data, programVersion(cents) as never, {}).upgradedBefore;
   assert.deepEqual([up.upgradedBefore, back.upgradedBefore, again()], [undefined, undefined, 2]);
   const refusal: any = await run(cents).catch((error) => error);
   assert.equal(refusal.code, "MK_UPGRADE_REPEATED");
@@ -82,7 +81,7 @@ test("of many changed objects all count, and a few are shown", async () => {
   const node = await startNode({ app: programVersion(program(1, "")), name: "hall", data: many, onNote() {} } as never);
   await node.stop();
   const raised = `upgraded() { for (const [key, seat] of this.seats) { seat.price++; this.seats.set(key, seat); } }`;
-  const { changedObjects } = tryUpgrade(many, programVersion(program(2, raised)) as never, { takesBack: false });
+  const { changedObjects } = tryUpgrade(many, programVersion(program(2, raised)) as never, {});
   assert.deepEqual(
     changedObjects!.map(({ class: name, objects, first }) => [name, objects, first.length]),
     [
@@ -97,7 +96,7 @@ test("a trial says how long requests will wait, once many objects are in memory"
     rmSync(data, { recursive: true });
     const program = euros.replace("limit = 1;", `many = Array.from({ length: ${count} }, () => ({}));`);
     await run(program);
-    const { pauseMs = 0 } = tryUpgrade(data, programVersion(program) as never, { takesBack: false });
+    const { pauseMs = 0 } = tryUpgrade(data, programVersion(program) as never, {});
     assert.equal(pauseMs > 0, count > 1);
   }
 });

@@ -151,7 +151,7 @@ test("version 1 runs and is killed; version 2 is tried, starts, is killed, start
   const lower = await folder.start(run).ended;
   assert.equal(lower.code, exitCode.appFailed);
   assert.match(lower.stderr, /MK_VERSION_LOWER/);
-  const back = await folder.start([...run, "--take-back"]).ended;
+  const back = await folder.start([...run, "--take-back-from", "2"]).ended;
   assert.equal(back.code, exitCode.appFailed);
   assert.match(back.stderr, /MK_VERSION_LOWER: .* does not store fields that it needs: Bank\.legacy \(1 object\)/);
 });
@@ -245,7 +245,7 @@ test("after a version was taken back, the dry run refuses that `upgraded` runs a
   await runOnce(1);
   assert.doesNotMatch((await dryRun()).stdout, /WARNING/);
   await runOnce(2);
-  await runOnce(1, "--take-back");
+  await runOnce(1, "--take-back-from", "2");
   const { stderr } = await dryRun();
   assert.match(stderr, /MK_UPGRADE_REPEATED/);
   const [, consent] = /--repeat-upgrade (\d\S*Z)/.exec(stderr)!;

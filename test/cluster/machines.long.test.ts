@@ -35,10 +35,10 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     assert.equal((await old.process.kill("SIGTERM")).code, exitCode.ok);
     const refused = async (...more: string[]): Promise<void> =>
       assert.match((await (await machines.start("1", ...more)).process.ended).stderr, /MK_VERSION_LOWER/);
-    await Promise.all([refused(), refused("--take-back")]);
+    await Promise.all([refused(), refused("--take-back-from", "2")]);
     await newer.process.kill("SIGTERM");
     await refused();
-    await machines.shared(await machines.start("1", "--take-back"));
+    await machines.shared(await machines.start("1", "--take-back-from", "2"));
     await machines.end();
   });
 

@@ -190,7 +190,7 @@ test("while parts drain, a suspended call still gets the async answer of another
     .catch(() => {});
   await alone.client("carts")(here).list();
   await alone.stop();
-  const { node } = await started(carts(), { ...common, parts: 2, drainFrames: true });
+  const { node } = await started(carts(), { ...common, parts: 2, drainCalls: true });
   await until("the call has ended", () => coreOf(nodeInternals(node).kernel).state.suspended!.size === 0);
   assert.deepEqual(await node.client("carts")(here).list(), ["done"]);
   await assert.rejects(node.client("carts")(there).ask(`carts/${here}`, "list"), { code: "MK_HELD_BACK" });

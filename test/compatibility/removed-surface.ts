@@ -5,8 +5,10 @@ export const removedOnPurpose: readonly RegExp[] = [
   /^maceken frames\b(?!.*--json: )/,
   /^maceken \w+ --(?:cores|drain-frames|take-back|without-ken)$/,
   /^maceken openapi --key$/,
+  /^MK_CORE_FAILED$/,
+  /: (?:AndErased|LaterNodeOption|OptionsParameter|OrEarlier|OrErased|Widened)$/,
   /: (?:AppOptions\.fair|Deferred|EarlierHttpOptions|OpenApiOptions\.exampleKey)\b/,
-  /\.(?:deferReply|drainFrames|spacingMs|takeBack)$/,
+  /\.(?:cores|deferReply|drainFrames|spacingMs|takeBack)$/,
 ];
 
 /** The lines of the release's list that must still hold, in this version's words. */

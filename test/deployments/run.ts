@@ -138,7 +138,7 @@ async function deploy(
   if (how !== undefined) return `it did not take over: ${how}`;
   const told = await ask(node, "version");
   if (fault === undefined) return told === version ? undefined : `its check was answered ${JSON.stringify(told)}`;
-  const back = await start(before ?? 1, undefined, "--take-back");
+  const back = await start(before ?? 1, undefined, "--take-back-from", String(version));
   return back === undefined ? undefined : `it could not be taken back: ${back}`;
 }
 

@@ -123,8 +123,7 @@ describe("renamedFields", () => {
       a.restart({ app: appOf(renaming({ last: "next" }) + counter("next"), 2, 2) });
       return a;
     };
-    const back = (a: TestNode, table: string): void =>
-      a.restart({ app: appOf(table + counter("last")), takesBack: true });
+    const back = (a: TestNode, table: string): void => a.restart({ app: appOf(table + counter("last")), takesBack: 2 });
     assert.throws(() => back(upgraded(), ""), { code: "MK_VERSION_LOWER", message: /Item\.last/ });
     const a = upgraded();
     back(a, renaming({ next: "last" }));

@@ -38,7 +38,7 @@ function running(...versions: string[]): TestNode {
   return a;
 }
 
-const back = (a: TestNode, to: string): void => a.restart({ app: programVersion(to), takesBack: true });
+const back = (a: TestNode, to: string): void => a.restart({ app: programVersion(to), takesBack: 2 });
 const bank = (a: TestNode): any => a.service("bank");
 const notes = (a: TestNode): string => a.node.notes.map(({ message }) => message).join("\n");
 
@@ -86,7 +86,7 @@ describe("An older version that is told to go on", () => {
     const a = running(v1, v2);
     assert.throws(() => a.restart({ app: programVersion(v1) }), { code: "MK_VERSION_LOWER" });
     a.node.kernel = undefined;
-    Object.assign(a.node.options, { app: programVersion(v2), takesBack: true });
+    Object.assign(a.node.options, { app: programVersion(v2), takesBack: 2 });
     a.test.world.start(a.node);
     assert.equal(bank(a).upgrades, 1);
   });

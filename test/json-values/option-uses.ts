@@ -36,8 +36,8 @@ async function startWith(root: string, options: object): Promise<void> {
 
 const nodeOptions =
   `app name part parts listen http httpKeepAliveMs admin adminToken supportToken keepAnswers peers accept insecurePlaintext durable audit
-awakeMemoryBytes outboxQuotaBytes answersQuotaBytes historyQuotaBytes maxMessageBytes slowTurnMs waitForDirectoryMs takeOver takeBack standbyReads
-onTakenOver onMoved takeOverGraceMs serverReady signal followEdits drainFrames onNote onFatal keepArchive repeatUpgrade startEmpty`.replaceAll(
+awakeMemoryBytes outboxQuotaBytes answersQuotaBytes historyQuotaBytes maxMessageBytes slowTurnMs waitForDirectoryMs takeOver takeBackFrom standbyReads
+onTakenOver onMoved takeOverGraceMs serverReady signal followEdits drainCalls onNote onFatal keepArchive repeatUpgrade startEmpty`.replaceAll(
     "\n",
     " ",
   );

@@ -113,7 +113,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "cron-expression",
     "direct",
     "effect",
-    "foreign-options",
     "http-options",
     "kind-types",
     "kinds",
@@ -131,7 +130,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "size",
     "throttled",
     "turn-context",
-    "widened",
     "words",
   ],
   turn: [
@@ -484,7 +482,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   archive: [
     "archive-location",
     "archive-names",
-    "archive-options",
     "archiving",
     "check-archive",
     "fetch-moment",

@@ -72,10 +72,9 @@ export class TestNode {
   }
 
   /** Dies with nothing unsynced kept, and starts again, maybe later and with another app. */
-  restart({ app, ...options }: { downMs?: number; app?: unknown; takesBack?: boolean } = {}): void {
+  restart({ app, takesBack, ...options }: { downMs?: number; app?: unknown; takesBack?: number } = {}): void {
     const { world } = this.test;
     world.crash(this.node, "none");
-    const { takesBack = false } = options;
     Object.assign(this.node.options, { takesBack }, app === undefined ? {} : { app });
     world.nowMs += options.downMs ?? 0;
     world.start(this.node);

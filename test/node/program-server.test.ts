@@ -303,7 +303,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
       const start = programs(t, UpgradedCounter);
       const failures: unknown[] = [];
       await start(from, { onFatal: (error) => failures.push((error as { code: string }).code) });
-      await crash(await start(to, { hasRoutes: false, takeBack: true }));
+      await crash(await start(to, { hasRoutes: false, takeBackFrom: from }));
       await until("the failure", () => failures.length > 0);
       assert.deepEqual(failures, ["MK_TAKE_OVER_FAILED"]);
     });
@@ -476,15 +476,8 @@ describe("The option `server`", () => {
     assert.equal(await answer, 2);
   });
 
-  it("is ignored with a warning if there is no `http`", async (t) => {
-    const notes: string[] = [];
-    const { server } = await programs(t)(1, {
-      http: undefined,
-      takeOver: false,
-      onNote: ({ message }) => notes.push(message),
-    });
-    assert.match(notes.join(), /`server` is ignored/);
-    assert.equal(await ask(await listening(t, server), "/own"), 1);
+  it("is refused if there is no `http`", async (t) => {
+    await assert.rejects(programs(t)(1, { http: undefined, takeOver: false }), /`server` needs `http`/);
   });
 
   it("makes a stop finish the open requests and close the server, which can then be used again", async (t) => {

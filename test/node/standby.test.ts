@@ -33,7 +33,7 @@ before(async () => {
 async function outcome(
   free: "stopped" | "silent",
   number: number,
-  { asks = false, takesBack = false, waitMs = Infinity } = {},
+  { asks = false, takesBack = undefined as number | undefined, waitMs = Infinity } = {},
 ): Promise<string | number> {
   const alive: OwnerSeen = {
     epoch: 1,
@@ -117,11 +117,11 @@ const cases: [what: string, given: Parameters<typeof outcome>, expected: string 
   ["a newer version does not take over from a lost owner", ["silent", 3], "waits"],
   ["a newer version takes over from a lost owner if it was told to", ["silent", 3, { asks: true }], 3],
   ["an older version has no use as a standby, and says so at once", ["stopped", 1], "MK_VERSION_LOWER"],
-  ["an older version takes the node back if it was told to", ["stopped", 1, { takesBack: true }], 1],
-  ["an older version does not take it back from a lost owner", ["silent", 1, { takesBack: true }], "waits"],
+  ["an older version takes the node back if it was told to", ["stopped", 1, { takesBack: 2 }], 1],
+  ["an older version does not take it back from a lost owner", ["silent", 1, { takesBack: 2 }], "waits"],
   [
     "an older version that was told both takes it back from a lost owner",
-    ["silent", 1, { asks: true, takesBack: true }],
+    ["silent", 1, { asks: true, takesBack: 2 }],
     1,
   ],
   [

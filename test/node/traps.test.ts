@@ -156,22 +156,19 @@ test("each likely mistake is named once, and the turn goes on", async () => {
   for (const [at, pattern] of expected.entries()) assert.match(warnings[at]!, pattern);
 });
 
-test("takeBackFrom undoes only its version, and a takeBack with nothing to undo is reported", async () => {
+test("takeBackFrom undoes only its version", async () => {
   const data = scratchDirectory("traps");
   async function run(version: number, options: object = {}): Promise<string> {
     const { node, warnings } = await start(desk(version), { data, ...options });
     await node.stop();
     return warnings.join("\n");
   }
-  assert.match(await run(1, { takeBack: true }), /nothing to undo/);
-  assert.match(await run(2, { takeBack: true }), /nothing to undo/);
+  await run(2);
   await run(1, { takeBackFrom: 2 });
   assert.equal(await run(1, { takeBackFrom: 2 }), "");
   await run(3);
-  for (const takeBackFrom of [2, 4])
-    await assert.rejects(run(1, { takeBack: true, takeBackFrom }), { code: "MK_VERSION_LOWER" });
+  for (const takeBackFrom of [2, 4]) await assert.rejects(run(1, { takeBackFrom }), { code: "MK_VERSION_LOWER" });
   await assert.rejects(run(1, { takeBackFrom: "3" }), { code: "MK_USAGE" });
-  assert.doesNotMatch(await run(1, { takeBack: true }), /nothing to undo/);
 });
 
 test("with exactPaths a message has one URL, which the browser client learns or is given", async (t) => {

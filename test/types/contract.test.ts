@@ -38,10 +38,8 @@ before(() => {
   cpSync(join(repository, "test/types/system-uses.ts"), join(project, "system-uses.ts"));
   cpSync(join(repository, "test/types/generic-uses.ts"), join(project, "generic-uses.ts"));
   cpSync(join(repository, "test/types/temporal-uses.ts"), join(project, "temporal-uses.ts"));
-  cpSync(join(repository, "test/types/option-readers.ts"), join(project, "option-readers.ts"));
   cpSync(join(repository, "test/types/direct-uses.ts"), join(project, "direct-uses.ts"));
   cpSync(join(repository, "test/types/select-uses.ts"), join(project, "select-uses.ts"));
-  cpSync(join(repository, "test/types/wrappers.ts"), join(project, "wrappers.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
     "kind-clients.ts": kindClients,
@@ -66,7 +64,6 @@ before(() => {
       "system-uses.ts",
       "generic-uses.ts",
       "temporal-uses.ts",
-      "option-readers.ts",
       "direct-uses.ts",
       "select-uses.ts",
       "signal.ts",
@@ -121,11 +118,6 @@ test("an app's own declarations can be emitted", () => {
   });
   const again = typeCheck(project, ["peer.ts"], { module: "esnext", moduleResolution: "bundler" });
   assert.ok(again.ok, again.output);
-});
-
-test("wrappers of public functions keep their types, and their declarations can be emitted", () => {
-  const { ok, output } = typeCheck(project, ["wrappers.ts"], { types: ["node"], declaration: true });
-  assert.ok(ok, output);
 });
 
 test("every refusal that is expected is a refusal", () => {

@@ -85,7 +85,7 @@ is<null>()(await api.tickets("acme", "1").close());
 for await (const { rows } of api.orgs("acme").tickets.live("open")) is<{ id: string; at: string }[]>()(rows);
 export const keyOf = ({ params }: KeptCall): string | undefined => params?.[0];
 
-// Kinds beside `keyed(make)`.
+// Kinds beside one that was unnamed.
 const mixed = desk.keyed("counters/:key", Counter, { wasUnnamed: true });
 is<number>()(await browserClient<typeof mixed>("/")["ann"]!.add());
 is<string>()(await browserClient<typeof mixed>("/").orgs("acme").open("printer"));

@@ -12,7 +12,6 @@ const { DATA, HOST = "127.0.0.1", PORT = "3000", ADMIN_PORT, NODE_ENV, SITE_URL,
 // A refused deployment says when you need one of these.
 const { values: flags } = parseArgs({
   options: {
-    "take-back": { type: "boolean" },
     "take-back-from": { type: "string", default: process.env["TAKE_BACK_FROM"] },
     "repeat-upgrade": { type: "string", default: process.env["REPEAT_UPGRADE"] },
   },
@@ -47,7 +46,6 @@ export const node: ProductNode = await startNode({
   admin: ADMIN_PORT ? `127.0.0.1:${ADMIN_PORT}` : undefined,
   httpKeepAliveMs: "620 s", // longer than a proxy keeps idle connections
   takeOver: process.platform !== "win32" && !isDevelopment,
-  takeBack: flags["take-back"],
   takeBackFrom: flags["take-back-from"] ? Number(flags["take-back-from"]) : undefined,
   repeatUpgrade: flags["repeat-upgrade"],
 });

@@ -1,6 +1,6 @@
 // Tries the code against the stored data, without changing them. This is a script because shells differ in how they
 // read variables. Arguments: the variable that may name the data directory, the usual directory, and the app's file.
-// Further options go to the check, as in `npm run upgrade:check -- --take-back`.
+// Further options go to the check, as in `npm run upgrade:check -- --take-back-from 2`.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 

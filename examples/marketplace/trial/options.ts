@@ -44,7 +44,7 @@ export function readOptions(args: readonly string[]): TrialOptions | undefined {
     seed: number("--seed", values.seed ?? String(Math.floor(Math.random() * 1_000_000)), 0, 2 ** 32 - 1),
     log: values.log,
     keep: values.keep,
-    withoutKen: values["without-durability"] || values["without-ken"],
+    withoutKen: values["without-durability"],
     withBug: values["with-bug"],
     withDeployments: values["with-deployments"],
   };
@@ -61,7 +61,6 @@ function parse(args: readonly string[]) {
         log: { type: "string" },
         keep: { type: "boolean", default: false },
         "without-durability": { type: "boolean", default: false },
-        "without-ken": { type: "boolean", default: false }, // its earlier name
         "with-bug": { type: "boolean", default: false },
         "with-deployments": { type: "boolean", default: false },
         help: { type: "boolean", default: false },

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { BetterAuthOptions } from "better-auth";
 // A named import would fail with an old version before its check can explain why.
 import * as adapters from "better-auth/adapters";
-import type { CallOptions, Client } from "maceken";
+import { type CallOptions, type Client, validateOptions } from "maceken";
 import { adapterQueries } from "./queries.ts";
 import { ResultCache } from "./result-cache.ts";
 import { loginSchemaOf, type MaceKenAdapterOptions } from "./schema.ts";
@@ -52,6 +52,7 @@ export interface MaceKenAdapter {
  * );
  */
 export function macekenAdapter(connect: LoginsClient, settings: MaceKenAdapterOptions = {}): MaceKenAdapter {
+  validateOptions("macekenAdapter", settings, { expireUnused: "a boolean", revokeOnChange: "a boolean" });
   const autocommit = new Autocommit(() => connect({}));
   const cache = new ResultCache(autocommit);
   const scopes = new AsyncLocalStorage<StepScope>();

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Auth, BetterAuthPlugin } from "better-auth";
 import type { DefaultOrganizationPlugin, OrganizationOptions } from "better-auth/plugins/organization";
-import { type AskedMessage, MaceKenError } from "maceken";
+import { type AskedMessage, MaceKenError, type OptionType, validateOptions } from "maceken";
 import { addressOptions } from "./addresses.ts";
 import { findCaller } from "./callers.ts";
 import { LoginContext } from "./context.ts";
@@ -93,7 +93,25 @@ export async function tenantLogin<Role extends string, Plugins extends readonly 
   };
 }
 
+/** The members of `betterAuth` and `organization` pass through to Better Auth. */
+const loginOptionTypes: Readonly<Record<keyof TenantLoginOptions, OptionType>> = {
+  name: "a string",
+  siteUrl: "a string",
+  secret: "a string",
+  store: "a function",
+  guesses: "a function",
+  roles: "a list of strings",
+  rights: "an object",
+  sendMail: "a function",
+  expireUnused: "a boolean",
+  plugins: "a list",
+  apiKeyRoutes: "a list of strings",
+  betterAuth: "an object",
+  organization: "an object",
+};
+
 function checkLoginOptions(options: TenantLoginOptions): void {
+  validateOptions("tenantLogin", options, loginOptionTypes);
   const { name, siteUrl, secret, roles, rights, plugins, store, guesses, sendMail } = { ...options };
   const needs: Record<string, boolean> = {
     "a `name` and `rights`": typeof name === "string" && typeof rights === "object",

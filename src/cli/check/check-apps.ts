@@ -20,7 +20,6 @@ const defaultSeconds = 20;
 const supportedOptions = new Set([
   "max-states",
   "max-seconds",
-  "cores",
   "strict",
   "deployed",
   "rollback",

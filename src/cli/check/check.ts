@@ -108,7 +108,6 @@ export const command: CommandSpec = {
     },
     "without-durability": {
       type: "boolean",
-      formerly: "without-ken",
       help: "nodes can crash and then lose everything; for comparison only",
     },
     faults: {
@@ -122,11 +121,6 @@ export const command: CommandSpec = {
       type: "string",
       value: "N",
       help: "maximum number of faults on all nodes together, and of restarts of each node; default 1",
-    },
-    cores: {
-      type: "string",
-      value: "N",
-      help: "has no effect: a search runs on one core",
     },
     explore: {
       type: "boolean",
@@ -151,7 +145,6 @@ async function run(input: CommandInput): Promise<number> {
   const json = input.flags["json"] === true;
   const options = optionsOf(input);
   const plan = planOf(input);
-  countOf(input, "cores");
   requireWritable(input.values);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");

@@ -22,8 +22,6 @@ export interface OptionSpec {
   /** With `multiple`: one value may name several, with commas between them. */
   readonly isList?: boolean;
   readonly help: string;
-  /** An earlier name of the option, which still works. Only for options without a value. */
-  readonly formerly?: string;
   /** The name of the value in the help text, for options that take a value. */
   readonly value?: string;
   /** The value of the option if it is given without one. Only for numbers. */

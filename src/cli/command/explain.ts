@@ -1,11 +1,11 @@
 /** `maceken explain`: prints the meaning of an error code and how to fix the error, from the pages in docs/errors. */
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { hintForUnknown } from "../../base/removed-names.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";
 import { print, printJson } from "./output.ts";
 import { errorPage } from "./package-files.ts";
-import { suggestion } from "./parse.ts";
 
 export const command: CommandSpec = {
   name: "explain",
@@ -31,7 +31,7 @@ async function run(input: CommandInput): Promise<number> {
   if (!Object.hasOwn(errorCodes, code)) {
     throw new MaceKenError(
       "MK_CODE_UNKNOWN",
-      `there is no error code ${asked}${suggestion(code, Object.keys(errorCodes), "")}`,
+      `there is no error code ${asked}${hintForUnknown("maceken explain", code, Object.keys(errorCodes))}`,
     );
   }
   const { remedy, retriable, didNotRun } = errorCodes[code as ErrorCode];

@@ -57,9 +57,8 @@ export function optionUsage(name: string, { value, multiple }: OptionSpec): stri
   return `--${name}${value === undefined ? "" : ` ${value}`}${multiple === true ? " …" : ""}`;
 }
 
-export function optionHelp({ help, required, choices, formerly }: OptionSpec): string {
-  const also = formerly === undefined ? "" : ` (also --${formerly})`;
-  return `${help}${also}${choices === undefined ? "" : ` (${formatChoices(choices)})`}${required === true ? " (required)" : ""}`;
+export function optionHelp({ help, required, choices }: OptionSpec): string {
+  return `${help}${choices === undefined ? "" : ` (${formatChoices(choices)})`}${required === true ? " (required)" : ""}`;
 }
 
 function columns(rows: readonly (readonly [string, string])[], minWidth = 0): string[] {

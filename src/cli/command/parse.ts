@@ -5,7 +5,7 @@
 import { parseArgs } from "node:util";
 import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { nearestName } from "../../base/near-names.ts";
+import { hintForUnknown } from "../../base/removed-names.ts";
 import { withoutLineEnd } from "../../node/running/line-ends.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
@@ -80,11 +80,13 @@ function takeOption(
   given: Record<string, string[]>,
   flags: Record<string, boolean>,
 ): void {
-  const { rawName, value } = token;
-  const name = Object.entries(spec.options).find(([, { formerly }]) => formerly === token.name)?.[0] ?? token.name;
+  const { name, rawName, value } = token;
   const option = Object.hasOwn(spec.options, name) ? spec.options[name]! : undefined;
   if (option === undefined)
-    throw usage(spec, `there is no option ${rawName}${suggestion(name, Object.keys(spec.options), "--")}`);
+    throw usage(
+      spec,
+      `there is no option ${rawName}${hintForUnknown(`maceken ${spec.name}`, name, Object.keys(spec.options), "--")}`,
+    );
   if (option.type === "boolean") {
     if (value !== undefined) throw usage(spec, `${rawName} takes no value`);
     flags[name] = true;
@@ -175,10 +177,4 @@ function numberOf(spec: CommandSpec, what: string, text: string, option: OptionS
 
 export function usage(spec: { readonly name: string }, message: string): MaceKenError {
   return new MaceKenError("MK_USAGE", message, { remedy: `See \`maceken ${spec.name} --help\`.` });
-}
-
-/** Returns `; did you mean --http?` if one of the names is similar, else an empty text. */
-export function suggestion(given: string, names: readonly string[], prefix: string): string {
-  const near = nearestName(given, names);
-  return near === undefined ? "" : `; did you mean ${prefix}${near}?`;
 }

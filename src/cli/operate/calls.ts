@@ -41,7 +41,6 @@ export const command: CommandSpec = {
     "The method of a call is its handler, or the method that was started with `void`.",
     "--older-than never takes deferred calls, or waits that began under a release before 0.8.0: they have no age.",
     "A call of a sleeping key has an ID such as orders/17@k3x9ab, which stays valid when the key wakes. Only `cancel` wakes the key.",
-    "`maceken frames` is the same command.",
   ].join("\n"),
   arguments: [
     { name: "ACTION", choices: ["ls", "cancel"], help: "ls or cancel" },

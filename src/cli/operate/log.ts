@@ -9,6 +9,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.ts";
 import type { Change } from "../../observe/state/describe-patch.ts";
 import { formatName, isPathName } from "../../base/service-key.ts";
+import { hintForUnknown } from "../../base/removed-names.ts";
 import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
 import { serviceTextsIn, storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { Phrase } from "../../observe/format/phrase.ts";
@@ -20,7 +21,6 @@ import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
-import { suggestion } from "../command/parse.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { narrowedTo, narrowedToPath } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
@@ -246,7 +246,7 @@ function noSuchService(node: string, service: string, stored: readonly string[],
   const services = stored.map(formatName);
   return new MaceKenError(
     "MK_SERVICE_UNKNOWN",
-    `${node} has no service ${JSON.stringify(service)}${suggestion(service, services, "")}`,
+    `${node} has no service ${JSON.stringify(service)}${hintForUnknown("maceken log", service, services)}`,
     {
       remedy:
         services.length > maxListed

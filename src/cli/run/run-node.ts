@@ -64,6 +64,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   const ending = new AbortController();
   const starting = startOnce<object>({
     ...options,
+    drainCalls: options.drainFrames,
     ...caller.inPart,
     ...{ spareLink: caller.spareOf?.(app) },
     app: app as never,

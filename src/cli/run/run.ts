@@ -4,7 +4,6 @@
  */
 import { fileURLToPath } from "node:url";
 import { isName } from "../../base/address.ts";
-import { maxTimerMs } from "../../base/duration.ts";
 import { validatePartCount } from "../../base/part.ts";
 import type { RunOptions, RunSettings } from "../../cluster/parts/launch.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
@@ -15,11 +14,9 @@ import { exitCode } from "../command/exit-codes.ts";
 import { requireFile } from "../../node/running/load-default.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
+import { nodeFlags, optionsOfFlags } from "./node-flags.ts";
 import { runNode } from "./run-node.ts";
 import { hurriedBySignal, stopRequested } from "./stop-request.ts";
-
-const megabyte = 1024 * 1024;
-const maxMegabytes = 9_999_999;
 
 export const command: CommandSpec = {
   name: "run",
@@ -44,13 +41,7 @@ export const command: CommandSpec = {
   ].join("\n"),
   arguments: [{ name: "APP", help: "the app's module, TypeScript or JavaScript, with app(…) as its default export" }],
   options: {
-    name: { type: "string", value: "NAME", required: true, help: "the node's name, which peers use to address it" },
-    data: { type: "string", value: "DIR", help: "the data directory; either this or --log is required" },
-    log: {
-      type: "string",
-      value: "URL",
-      help: "keep the node's data in a PostgreSQL database instead: postgres://HOST,HOST/DATABASE",
-    },
+    ...nodeFlags,
     parts: {
       type: "number",
       max: 64,
@@ -61,165 +52,9 @@ export const command: CommandSpec = {
       type: "boolean",
       help: "run the node in a child process, with a spare ready to replace it; not with --log",
     },
-    archive: {
-      type: "string",
-      value: "DIR|URL",
-      help: "also keep the log here, to restore any turn: a directory, or s3://BUCKET/PREFIX",
-    },
-    "keep-archive": {
-      type: "string",
-      value: "TIME",
-      help: 'how long the archive can restore every turn, such as "30 d"; default for ever',
-    },
-    "start-empty": {
-      type: "string",
-      value: "TIME",
-      help: "start without data although the archive has turns under this name; the refusal names the value",
-    },
-    listen: {
-      type: "string",
-      value: "HOST:PORT",
-      help: "address on which other nodes connect; parts, and peers that share --log, need none",
-    },
-    peer: {
-      type: "string",
-      value: "NAME[=HOST:PORT][#KEY]",
-      multiple: true,
-      isList: true,
-      help: "a peer, and its TLS key; without an address, it connects to this node or is found with --log",
-    },
-    http: { type: "string", value: "[HOST:]PORT", help: "address for HTTP requests" },
-    admin: {
-      type: "string",
-      value: "[HOST:]PORT",
-      help: "address for the dashboard and, instead of --http, for /metrics, /livez and /readyz",
-    },
-    "http-keep-alive-ms": {
-      type: "number",
-      min: 0,
-      max: maxTimerMs,
-      unit: "ms",
-      value: "TIME",
-      help: "how long to keep idle HTTP connections open; default 620s, 0 means for ever",
-    },
-    accept: {
-      type: "string",
-      value: "WHO",
-      choices: ["listed", "any"],
-      help: "which nodes may connect: those listed with --peer, or any node; default listed",
-    },
-    audit: {
-      type: "string",
-      value: "HOW",
-      choices: ["full", "rolling", "off"],
-      help: "how often to look for writes that MaceKen cannot see; default rolling",
-    },
-    "awake-memory": {
-      type: "number",
-      min: 1,
-      max: maxMegabytes,
-      unit: "MB",
-      value: "SIZE",
-      help: "memory for the awake keys of all parts; default 256MB",
-    },
-    "outbox-quota": {
-      type: "number",
-      max: maxMegabytes,
-      unit: "MB",
-      value: "SIZE",
-      help: "limit for messages that wait for one peer; default 1GB",
-    },
-    "answers-quota": {
-      type: "number",
-      max: maxMegabytes,
-      unit: "MB",
-      value: "SIZE",
-      help: "disk space for answers that are kept for idempotency keys; default 4GB",
-    },
-    "history-quota": {
-      type: "number",
-      min: 0,
-      max: maxMegabytes,
-      unit: "MB",
-      value: "SIZE",
-      help: "space for old turns (`maceken log`); by default the log's unused space",
-    },
-    "keep-answers": {
-      type: "string",
-      value: "TIME",
-      help: 'how long answers to idempotency keys are kept, such as "7 d"; default "24 h"',
-    },
-    "max-message": {
-      type: "number",
-      max: maxMegabytes,
-      unit: "MB",
-      value: "SIZE",
-      help: "longest message between nodes; default 16MB; if two nodes differ, the lower limit applies",
-    },
-    "max-turn-ms": {
-      type: "number",
-      min: 0,
-      max: maxTimerMs,
-      unit: "ms",
-      value: "TIME",
-      help: "end the process (exit code 9) when a turn runs longer than this; default 30s, 0 means never",
-    },
-    "effect-grace": {
-      type: "number",
-      min: 0,
-      max: 86_400,
-      unit: "s",
-      value: "TIME",
-      help: "a stop or take-over lets effects run up to this age; default 5s",
-    },
-    wait: {
-      type: "number",
-      min: 0,
-      max: 86_400,
-      otherwise: 60,
-      unit: "s",
-      value: "[TIME]",
-      help: "how long to wait for another process to release DIR, or as a standby; 60s without a value",
-    },
-    "take-over": {
-      type: "boolean",
-      help: "take the node over from the process that runs it; with --log, only for another version",
-    },
     hold: {
       type: "boolean",
       help: "with --parts: load and try a deployment, but change no part before this process gets SIGUSR2",
-    },
-    "take-back": {
-      type: "boolean",
-      help: "run an older app on data of a newer version; try it with upgrade --dry-run --take-back",
-    },
-    "take-back-from": {
-      type: "number",
-      value: "VERSION",
-      help: "like --take-back, but undo only this version of the app; harmless if it stays in the command",
-    },
-    "repeat-upgrade": {
-      type: "string",
-      value: "TIME",
-      help: "let upgraded() run again after a take-back; the refusal names the value for this take-back",
-    },
-    "standby-reads": {
-      type: "boolean",
-      help: "with --log: answer readOnly messages while this process is a standby; not with --parts",
-    },
-    "drain-calls": {
-      type: "boolean",
-      formerly: "drain-frames",
-      help: "let suspended handlers end, start none, then stop and name remaining jobs",
-    },
-    "insecure-plaintext": {
-      type: "boolean",
-      help: "no encryption and no proof of identity between nodes; for measurements, on loopback only",
-    },
-    "without-durability": {
-      type: "boolean",
-      formerly: "without-ken",
-      help: "nothing is durable, messages may be lost; only for comparison",
     },
     json: {
       type: "boolean",
@@ -324,7 +159,7 @@ function conflictIn({ options, parts, hasSpare, isHeld }: RunCommand): string | 
 }
 
 function optionsOf(input: CommandInput): RunOptions {
-  const { values, numbers, flags } = input;
+  const { values } = input;
   const { listen, data, log } = values;
   const name = values["name"]!;
   if (!isName(name))
@@ -332,39 +167,15 @@ function optionsOf(input: CommandInput): RunOptions {
   if ((data === undefined) === (log === undefined))
     throw usage(command, data === undefined ? "--data DIR is missing" : "give either --data or --log, not both");
   if (listen !== undefined) parseHostPort(listen, "--listen");
-  const scaled = (option: string, unit: number): number | undefined =>
-    numbers[option] && Math.round(numbers[option] * unit);
+  const { drainCalls, ...options } = optionsOfFlags(input);
   return {
+    ...options,
     name,
-    data,
-    log,
-    archive: values["archive"],
-    keepArchive: values["keep-archive"] as RunOptions["keepArchive"],
-    startEmpty: values["start-empty"],
-    listen,
     http: httpAddress(input, "http"),
     admin: httpAddress(input, "admin"),
-    httpKeepAliveMs: numbers["http-keep-alive-ms"],
     peers: peersOf(input.lists["peer"]!, name),
-    accept: values["accept"] === "any" ? "any" : "listed",
-    audit: values["audit"] as RunOptions["audit"],
-    awakeMemoryBytes: scaled("awake-memory", megabyte),
-    outboxQuotaBytes: scaled("outbox-quota", megabyte),
-    answersQuotaBytes: scaled("answers-quota", megabyte),
-    historyQuotaBytes: scaled("history-quota", megabyte),
-    keepAnswers: values["keep-answers"] as RunOptions["keepAnswers"],
-    maxMessageBytes: scaled("max-message", megabyte),
-    maxTurnMs: numbers["max-turn-ms"],
-    waitForDirectoryMs: scaled("wait", 1000),
-    effectGraceMs: scaled("effect-grace", 1000),
-    takeOver: flags["take-over"] === true,
-    takeBack: flags["take-back"] === true || numbers["take-back-from"] !== undefined,
-    takeBackFrom: numbers["take-back-from"],
-    repeatUpgrade: values["repeat-upgrade"],
-    standbyReads: flags["standby-reads"] === true,
-    drainFrames: flags["drain-calls"] === true,
-    insecurePlaintext: flags["insecure-plaintext"] === true,
-    durable: flags["without-durability"] !== true,
+    drainFrames: drainCalls === true,
+    takeBack: options["takeBackFrom"] !== undefined,
   };
 }
 

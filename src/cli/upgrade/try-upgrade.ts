@@ -130,7 +130,7 @@ export interface UpgradeTrial {
 
 export interface TrialOptions {
   /** The app may be older than the data. A number allows that only for the data of this version. */
-  readonly takesBack: boolean | number;
+  readonly takesBack?: number | undefined;
   /** As in `startNode`. */
   readonly repeatUpgrade?: string | undefined;
   readonly part?: NodePart | undefined;

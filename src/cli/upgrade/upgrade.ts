@@ -46,7 +46,7 @@ export const command: CommandSpec = {
     "Every sleeping key is woken on the copy, one at a time. `sleeping` names the keys that could not wake; if there are any,",
     `the exit code is ${exitCode.appFailed}.`,
     "",
-    "With --take-back, APP may be older than the data: this shows what `maceken run --take-back` would do.",
+    "With --take-back-from, APP may be older than the data: this shows what `maceken run` would do with that option.",
     "The report names the changes that `upgraded` has made, if the log still has the turn of that upgrade.",
   ].join("\n"),
   arguments: [
@@ -55,8 +55,7 @@ export const command: CommandSpec = {
   ],
   options: {
     "dry-run": { type: "boolean", help: "required: this command never changes the data" },
-    "take-back": { type: "boolean", help: "try an older version of the app on data of a newer one" },
-    "take-back-from": { type: "number", value: "VERSION", help: "the same, but only on data of this version" },
+    "take-back-from": { type: "number", value: "VERSION", help: "try an older app on data of this newer version" },
     "repeat-upgrade": { type: "string", value: "TIME", help: "let upgraded() run again after a take-back, as in run" },
     strict: { type: "boolean", help: `exit code ${exitCode.appFailed} also if there are warnings` },
     json: { type: "boolean", help: "print JSON" },
@@ -81,7 +80,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       const text = `${tried.toLocaleString("en")} of ${countOf(keys, "sleeping key")} tried`;
       progress.show((performance.now() - beganMs) / 1000, index === undefined ? text : `part ${index}: ${text}`);
     };
-    const takesBack = input.numbers["take-back-from"] ?? input.flags["take-back"] === true;
+    const takesBack = input.numbers["take-back-from"];
     const options = { takesBack, repeatUpgrade: input.values["repeat-upgrade"], part, onProgress };
     const own = await readBesideNode(path, (disk) => tryUpgrade(path, app, options, disk)).finally(() =>
       progress.clear(),
@@ -207,7 +206,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   const failed = trial.sleeping?.failed ?? 0;
   const unwoken = failed === 0 ? "" : `, but ${countOf(failed, "sleeping key")} could not wake`;
   const duplicates = trial.duplicates.length === 0 ? "" : " A unique list would have duplicates.";
-  const starts = `It would start${isRollback ? " with --take-back" : ""}${unwoken}.${duplicates}${warned}`;
+  const starts = `It would start${isRollback ? ` with --take-back-from ${trial.fromVersion}` : ""}${unwoken}.${duplicates}${warned}`;
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
   if (error === null && peers.length > 0)
     lines.push(
@@ -314,15 +313,15 @@ function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }
   return some.length === 0 ? [] : [some.join(", ")];
 }
 
-/** Predicts whether a rollback with `--take-back` would work. The older code is not available to be tried. */
+/** Predicts whether a rollback with `--take-back-from` would work. The older code is not available to be tried. */
 function rollbackRows({ fromVersion, services, classes, changed = [] }: UpgradeTrial): string[] {
   const needed = classes.flatMap(({ name, dropped, left, renamed = {} }) =>
     [...dropped, ...left, ...Object.keys(renamed)].map((field) => `${shortClass(name)}.${field}`),
   );
   return [
     needed.length === 0
-      ? `version ${fromVersion} can start with --take-back, unless the new version stores a class, method or await that version ${fromVersion} lacks`
-      : `version ${fromVersion} needs ${shortList(needed)}, so --take-back is refused as soon as a stored object lacks such a field`,
+      ? `version ${fromVersion} can start with --take-back-from, unless the new version stores a class, method or await that version ${fromVersion} lacks`
+      : `version ${fromVersion} needs ${shortList(needed)}, so --take-back-from is refused as soon as a stored object lacks such a field`,
     ...services.born.map((name) => `a rollback would delete the service ${name}`),
     ...changed.map(({ service, first }) => `a rollback would not undo the changes to ${service}, such as ${first[0]}`),
   ];

@@ -10,7 +10,6 @@ import { nameOfProcess } from "../../database/claim.ts";
 import { privateCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { lostMs, type Machine, type MachinesTable } from "../../node/discovery/machines-table.ts";
-import { idleTakeBackNote } from "../../executor/start/upgrade-facts.ts";
 import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
 
 export interface Applicant {
@@ -18,8 +17,7 @@ export interface Applicant {
   readonly name: string;
   /** The version of the app. */
   readonly version: number;
-  readonly takeBack: boolean;
-  /** Given if only this version may be taken back. */
+  /** The version that may be taken back. */
   readonly takeBackFrom?: number | undefined;
   /** Aborted when this machine is told to stop. */
   readonly signal: { readonly aborted: boolean };
@@ -32,13 +30,13 @@ const pollMs = 200;
 
 /** Returns whether this machine has parts to take back. Errors: those of a start with the data of any part. */
 export async function admit(applicant: Applicant, count: number, table: MachinesTable): Promise<boolean> {
-  const { name, version: own, takeBack, signal, onNote } = applicant;
+  const { name, version: own, takeBackFrom, signal, onNote } = applicant;
   await assertNoNewer(applicant, table);
   const { machines, versions } = await table.read();
   // The machine that creates a node may not have recorded its version yet.
   const assumedVersion = machines.some(({ version, isLost }) => version === own && !isLost) ? own : undefined;
   const partsToTry = Array.from({ length: count }, (_, index) => index).filter(
-    (index) => takeBack || (versions.get(index) ?? assumedVersion) !== own,
+    (index) => takeBackFrom !== undefined || (versions.get(index) ?? assumedVersion) !== own,
   );
   if (partsToTry.some((index) => (versions.get(index) ?? own) !== own))
     onNote({ level: "info", message: `version ${own} of the app is tried on a copy of each part of ${name}` });
@@ -51,29 +49,26 @@ export async function admit(applicant: Applicant, count: number, table: Machines
   // The table is corrected, because it may be wrong after a restore.
   for (const [index, version] of found)
     if (version !== versions.get(index)) await table.noteVersion([index], version, true);
-  const hasNewer = [...found.values()].some((version) => version > own);
-  if (takeBack && applicant.takeBackFrom === undefined && !hasNewer) onNote(idleTakeBackNote);
-  return hasNewer;
+  return [...found.values()].some((version) => version > own);
 }
 
 /**
- * Refuses to join beside a newer version. With --take-back this waits first, because a killed machine looks alive for
- * some seconds.
+ * Refuses to join beside a newer version. With --take-back-from this waits first, because a killed machine looks alive
+ * for some seconds.
  */
 async function assertNoNewer(applicant: Applicant, table: MachinesTable): Promise<void> {
-  const { name, version: own, takeBack, takeBackFrom } = applicant;
-  const takesBack = (version: number): boolean => takeBack && (takeBackFrom ?? version) === version;
+  const { name, version: own, takeBackFrom } = applicant;
   const isNewer = ({ version, owns, isLost }: Machine): boolean =>
-    version > own && !isLost && (takesBack(version) || owns.length > 0);
+    version > own && !isLost && (version === takeBackFrom || owns.length > 0);
   for (let waitedMs = 0; ; waitedMs += pollMs) {
     const newer = (await table.read()).machines.find(isNewer);
     if (newer === undefined) return;
-    if (!takesBack(newer.version) || waitedMs > lostMs)
+    if (newer.version !== takeBackFrom || waitedMs > lostMs)
       throw new MaceKenError(
         "MK_VERSION_LOWER",
         `${name} runs with version ${newer.version} of the app in ${nameOfProcess(newer.id)}, but this is version ${own}`,
         {
-          remedy: `Start version ${newer.version} here. To go back, stop all machines that have it, and then start this one with --take-back.`,
+          remedy: `Start version ${newer.version} here. To go back, stop all machines that have it, and then start this one with --take-back-from ${newer.version}.`,
         },
       );
     await delay(pollMs);

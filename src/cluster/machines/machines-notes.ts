@@ -62,7 +62,7 @@ export class MachineNotes {
       code: "MK_VERSION_LOWER",
       message: `${which} of ${this.#name} cannot run: the data have version ${version} of the app, and no machine has it any more`,
       fields: {
-        remedy: `Start version ${version} on any machine, and the deployment goes on. To go back, start version ${own.version} with --take-back.`,
+        remedy: `Start version ${version} on any machine, and the deployment goes on. To go back, start version ${own.version} with --take-back-from ${version}.`,
       },
     });
   }

@@ -215,7 +215,7 @@ class OwnMachine implements Placing {
     const higher = machines.map((each) => each.version).filter((each) => each > version);
     const newer = higher.length === 0 ? version + 1 : Math.min(...higher);
     if (outdated.length > 0) await this.#table.noteVersion(outdated, newer, false);
-    // --take-back counts once: it must not undo a later deployment.
+    // --take-back-from counts once: it must not undo a later deployment.
     this.#takesBack &&=
       [...versions.values()].some((each) => each > version) &&
       !machines.some((each) => each.version > version && !each.isLost);

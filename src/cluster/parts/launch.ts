@@ -3,46 +3,21 @@
  * children, and to another parent.
  */
 import type { DevAccess } from "../../node/http/admin-access.ts";
-import type { GivenNodeOptions } from "../../node/running/node-options.ts";
+import type { NodeOptions } from "../../node/running/node-options.ts";
 import type { ChildRuntime } from "../process/child.ts";
 
-/** The command line has already converted the units of these options. */
-type NumericOption =
-  | "httpKeepAliveMs"
-  | "maxTurnMs"
-  | "waitForDirectoryMs"
-  | "effectGraceMs"
-  | "outboxQuotaBytes"
-  | "awakeMemoryBytes"
-  | "answersQuotaBytes"
-  | "historyQuotaBytes"
-  | "maxMessageBytes";
-
-/** The options of `maceken run` that `startNode` has too. */
-export type RunOptions = Pick<
-  GivenNodeOptions<unknown>,
-  | "name"
-  | "data"
-  | "log"
-  | "archive"
-  | "keepArchive"
-  | "startEmpty"
-  | "listen"
-  | "peers"
-  | "accept"
-  | "http"
-  | "admin"
-  | "audit"
-  | "keepAnswers"
-  | "takeOver"
-  | "takeBack"
-  | "takeBackFrom"
-  | "repeatUpgrade"
-  | "standbyReads"
-  | "drainFrames"
-  | "insecurePlaintext"
-  | "durable"
-> & { readonly [name in NumericOption]?: number | undefined } & { readonly dev?: DevAccess | undefined };
+/** The options that the flags of `maceken run` give. Processes of 0.9.0 send and read them too, so two have its names. */
+export interface RunOptions extends Omit<NodeOptions<unknown>, "app" | "part" | "parts" | "drainCalls"> {
+  /** The command line has already converted the units. */
+  readonly maxTurnMs?: number | undefined;
+  readonly effectGraceMs?: number | undefined;
+  readonly waitForDirectoryMs?: number | undefined;
+  /** The option `drainCalls`. */
+  readonly drainFrames?: boolean | undefined;
+  /** Whether `takeBackFrom` counts for this start. */
+  readonly takeBack?: boolean | undefined;
+  readonly dev?: DevAccess | undefined;
+}
 
 export interface RunSettings {
   /** The app's module, as the operator has named it. */

@@ -6,11 +6,11 @@ const untrueIfMixed: ReadonlySet<string> = new Set(["MK_UPGRADE_FAILED", "MK_STA
 /** `version` is the version that was being deployed. */
 export function mixedVersionsRemedy(version: number, node: "stopped" | "running" | "on machines"): string {
   const [onward, back] = {
-    stopped: ["", "start the previous version with --take-back"],
-    running: [" with --take-over", "start the previous version with --take-over --take-back"],
+    stopped: ["", `start the previous version with --take-back-from ${version}`],
+    running: [" with --take-over", `start the previous version with --take-over --take-back-from ${version}`],
     "on machines": [
       " on any machine",
-      `stop all machines of version ${version}, and start one of the previous version with --take-back`,
+      `stop all machines of version ${version}, and start one of the previous version with --take-back-from ${version}`,
     ],
   }[node];
   return `Some parts may have version ${version} already, and others not. To go on, remove the cause or correct the code, and run version ${version} or a higher one${onward}. To go back, ${back}.`;

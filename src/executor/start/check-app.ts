@@ -78,10 +78,10 @@ export interface StoredData {
 }
 
 /**
- * `takesBack`: an older version of the app may start, on the data of any version or of this one. The services and work that only the newer version has are then
+ * `takesBack`: an older version of the app may start, on the data of this version. The services and work that only the newer version has are then
  * lost.
  */
-export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolean | number): AppFit {
+export function checkApp(data: StoredData, app: AppDefinition, takesBack: number | undefined): AppFit {
   const { state, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
   const refusals = new Refusals();
@@ -214,9 +214,9 @@ export function requireSamePart({ part: stored }: NodeState, name: string, part:
 }
 
 /** Refuses an app that is older than the data, unless this is a rollback. Errors: MK_VERSION_LOWER. */
-export function requireCompatibleVersion(state: NodeState, app: AppDefinition, takesBack: boolean | number): void {
-  if (app.version >= state.version || takesBack === true || takesBack === state.version) return;
-  const only = takesBack === false ? "" : `, and --take-back-from undoes only version ${takesBack}`;
+export function requireCompatibleVersion(state: NodeState, app: AppDefinition, takesBack: number | undefined): void {
+  if (app.version >= state.version || takesBack === state.version) return;
+  const only = takesBack === undefined ? "" : `, and --take-back-from undoes only version ${takesBack}`;
   throw new MaceKenError(
     "MK_VERSION_LOWER",
     `the data were written by version ${state.version} of the app, but this is version ${app.version}${only}`,

@@ -31,7 +31,6 @@ import { StateSurvey } from "./state-survey.ts";
 import { SleepingCode } from "./sleeping-code.ts";
 import {
   changedConstantNotes,
-  idleTakeBackNote,
   passNotes,
   type StartNote,
   stuckCallsWarning,
@@ -54,7 +53,7 @@ export interface StartCheckOptions {
   readonly name: string;
   readonly app: AppDefinition;
   readonly part?: NodePart | undefined;
-  readonly takesBack?: boolean | number | undefined;
+  readonly takesBack?: number | undefined;
   readonly repeatConsentAt?: number | undefined;
   readonly keepsOutline?: boolean | undefined;
 }
@@ -103,7 +102,7 @@ export class StartCheck {
 
   /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
   requireVersion(): void {
-    requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack ?? false);
+    requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack);
   }
 
   /** Turns what is loaded into live objects. `onReply` gets each stored reply. */
@@ -134,7 +133,7 @@ export class StartCheck {
     const asleep = new SleepingCode(state, this.#executor.sleepers);
     const { app, takesBack } = this.#options;
     // A commit need not raise the version, so it can also be taken back under the same one.
-    const isRollback = app.version <= state.version && (takesBack === true || takesBack === state.version);
+    const isRollback = app.version <= state.version && takesBack === state.version;
     this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
     const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
     this.findings.sleeperPlan = sleepers;
@@ -176,8 +175,7 @@ export class StartCheck {
       keys: new KeyView(this.#executor),
       sleepers,
     };
-    const fit = checkApp(data, app, takesBack ?? false);
-    if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
+    const fit = checkApp(data, app, takesBack);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
     if (this.findings.upgrade.stuck.length > 0)

@@ -138,10 +138,3 @@ function describeClassChange({ name, storedName, added, dropped, left, renamed =
   ];
   return `${name}: ${pieces.length === 0 ? "fields in another order" : pieces.join("; ")}`;
 }
-
-/** For a start with a `--take-back` that was probably forgotten. It is no warning of an upgrade, which `--strict` would count. */
-export const idleTakeBackNote: StartNote = {
-  level: "warn",
-  message:
-    "--take-back has nothing to undo. If it stays in the command, a restart of this code undoes the next version that you deploy. Remove it, or use --take-back-from VERSION, which undoes only that version",
-};

@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { sharedState } from "../../base/other-copy.ts";
+import { validateOptions } from "../../base/options.ts";
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import { addCodec, codecFor, ValueCodec, type ValueType } from "../../codec/value-codec.ts";
 import { shortName } from "./class-record.ts";
@@ -55,6 +56,9 @@ export function persistent<T, V>(
 ): void {
   const given = checkedType(type);
   const call = `persistent(${shortName(nameOf(given))}, …)`;
+  // A codec of another library has further members.
+  if (codec?.constructor === Object)
+    validateOptions(call, codec, { encode: "a function", decode: "a function" }, "MK_CODEC_INVALID");
   if (typeof codec?.encode !== "function" || typeof codec.decode !== "function")
     throw new MaceKenError("MK_CODEC_INVALID", `${call} was called without the functions \`encode\` and \`decode\``);
   if (codecFor(given) !== undefined) return;

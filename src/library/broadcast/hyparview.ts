@@ -13,7 +13,7 @@ import {
   type Messages,
   type Outcome,
   type Ref,
-  type Widened,
+  validateOptions,
 } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
@@ -84,7 +84,7 @@ const passiveInSample = 4;
  *   .service("members", () => new HyParView({ founders }))
  *   .service("tree", ({ members }) => new Plumtree({ membership: members }));
  */
-export class HyParView<Read = never> extends Service implements Membership, HyParViewApi, FailureUser {
+export class HyParView extends Service implements Membership, HyParViewApi, FailureUser {
   /** The messages of this service. */
   static readonly messages: Messages<HyParView, HyParViewApi> = {
     join: true,
@@ -112,14 +112,16 @@ export class HyParView<Read = never> extends Service implements Membership, HyPa
     readonly goneAfterMs: number;
   };
 
-  constructor({
-    founders,
-    active = 5,
-    passive = 30,
-    periodMs = 30_000,
-    goneAfterMs = 60_000,
-    detector,
-  }: HyParViewOptions<Widened<DurationLike, Read>> = {}) {
+  constructor(options: HyParViewOptions<DurationLike> = {}) {
+    validateOptions("HyParView", options, {
+      founders: ["a list", "an object"],
+      active: "a number",
+      passive: "a number",
+      periodMs: "a duration",
+      goneAfterMs: "a duration",
+      detector: "an object",
+    });
+    const { founders, active = 5, passive = 30, periodMs = 30_000, goneAfterMs = 60_000, detector } = options;
     super();
     this.#own = ref<HyParView>(this);
     this.#options = { active, passive, periodMs: milliseconds(periodMs), goneAfterMs: milliseconds(goneAfterMs) };

@@ -7,7 +7,7 @@
  * Links lose nothing: since two nodes became neighbours, each has sent, announced or answered everything that the other
  * may be missing.
  */
-import { milliseconds, type DurationLike, ref, Service, type Messages, type Ref, type Widened } from "maceken";
+import { milliseconds, type DurationLike, ref, Service, type Messages, type Ref, validateOptions } from "maceken";
 import type { Broadcast, BroadcastUser } from "./broadcast.ts";
 import { keyOf } from "../overlay/key.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
@@ -101,7 +101,7 @@ interface Progress {
  *   .service("members", () => new HyParView({ founders }))
  *   .service("tree", ({ members }) => new Plumtree({ membership: members }));
  */
-export class Plumtree<Read = never> extends Service implements Broadcast, MembershipUser, PlumtreeApi {
+export class Plumtree extends Service implements Broadcast, MembershipUser, PlumtreeApi {
   /** The messages of this service. */
   static readonly messages: Messages<Plumtree, PlumtreeApi> = {
     gossip: { from: "peers" },
@@ -132,12 +132,14 @@ export class Plumtree<Read = never> extends Service implements Broadcast, Member
   readonly #users = new Map<string, BroadcastUser>();
   readonly #options: { readonly keep: number; readonly announceMs: number; readonly graftAfterMs: number };
 
-  constructor({
-    membership,
-    keep = 1_000,
-    announceMs = 5_000,
-    graftAfterMs = 1_000,
-  }: PlumtreeOptions<Widened<DurationLike, Read>>) {
+  constructor(options: PlumtreeOptions<DurationLike>) {
+    validateOptions("Plumtree", options, {
+      membership: "an object",
+      keep: "a number",
+      announceMs: "a duration",
+      graftAfterMs: "a duration",
+    });
+    const { membership, keep = 1_000, announceMs = 5_000, graftAfterMs = 1_000 } = options;
     super();
     this.#own = ref<Plumtree>(this);
     this.#name = this.#own.address.split("/")[1]!;

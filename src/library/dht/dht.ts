@@ -12,7 +12,7 @@ import {
   type Messages,
   type Outcome,
   type Timer,
-  type Widened,
+  validateOptions,
 } from "maceken";
 import type { Key } from "../overlay/key.ts";
 import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
@@ -99,7 +99,7 @@ interface Open {
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("table", ({ overlay }) => new Dht(overlay));
  */
-export class Dht<Read = never> extends Replication implements OverlayUser {
+export class Dht extends Replication implements OverlayUser {
   /** The messages of this service. */
   static override readonly messages: Messages<Dht, PartitionApi & HashTable> = {
     ...Replication.messages,
@@ -114,15 +114,14 @@ export class Dht<Read = never> extends Replication implements OverlayUser {
   readonly #open = new Set<Open>();
   #count = 0;
 
-  constructor(
-    overlay: Overlay,
-    {
-      replicas = 3,
-      partitions = 256,
-      leaseMs = 60_000,
-      retryMs = 30_000,
-    }: DhtOptions<Widened<DurationLike, Read>> = {},
-  ) {
+  constructor(overlay: Overlay, options: DhtOptions<DurationLike> = {}) {
+    validateOptions("Dht", options, {
+      replicas: "a number",
+      partitions: "a number",
+      leaseMs: "a duration",
+      retryMs: "a duration",
+    });
+    const { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 } = options;
     super(overlay, { replicas, partitions, leaseMs: milliseconds(leaseMs), retryMs: milliseconds(retryMs) });
     this.#retryMs = milliseconds(retryMs);
     this.#origin = ref<Dht>(this).address;

@@ -6,7 +6,7 @@
  * Silence is counted in the service's own intervals, not read from a clock. No intervals pass while the service's own
  * node is down, so that downtime never makes other nodes look gone.
  */
-import { type DurationLike, milliseconds, type Widened } from "maceken";
+import { type DurationLike, milliseconds, validateOptions } from "maceken";
 
 /**
  * How long nodes may be silent.
@@ -44,7 +44,7 @@ export interface Silent<Node> {
  * silence.heard("first");
  * const { silent, gone } = silence.tick(["first", "second"]); // call it every intervalMs
  */
-export class Silence<Node, Read = never> {
+export class Silence<Node> {
   /** How often to call `tick`. */
   readonly intervalMs: number;
   /**
@@ -54,7 +54,9 @@ export class Silence<Node, Read = never> {
   /** How many ticks there have been since a node was last heard. */
   readonly #ticks = new Map<Node, number>();
 
-  constructor({ intervalMs, timeoutMs }: SilenceOptions<Widened<DurationLike, Read>>) {
+  constructor(options: SilenceOptions<DurationLike>) {
+    validateOptions("Silence", options, { intervalMs: "a duration", timeoutMs: "a duration" });
+    const { intervalMs, timeoutMs } = options;
     this.intervalMs = milliseconds(intervalMs);
     this.#goneAfter = Math.max(1, Math.ceil(milliseconds(timeoutMs) / this.intervalMs)) + 1;
   }

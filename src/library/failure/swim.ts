@@ -16,7 +16,7 @@ import {
   type Messages,
   type Outcome,
   type Ref,
-  type Widened,
+  validateOptions,
 } from "maceken";
 import type { FailureDetector, FailureUser } from "./failure-detector.ts";
 import { Silence } from "./silence.ts";
@@ -132,7 +132,7 @@ const spread = 2;
  *   .service("swim", () => new Swim({ known: ["ann", "ben", "cem"] }))
  *   .service("members", ({ swim }) => new HyParView({ detector: swim }));
  */
-export class Swim<Read = never> extends Service implements FailureDetector, SwimApi {
+export class Swim extends Service implements FailureDetector, SwimApi {
   /** The messages of this service. */
   static readonly messages: Messages<Swim, SwimApi> = {
     ping: { from: "peers" },
@@ -157,7 +157,9 @@ export class Swim<Read = never> extends Service implements FailureDetector, Swim
   /** The node that was pinged in the last period. */
   #last: Member | undefined;
 
-  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions<Widened<DurationLike, Read>> = {}) {
+  constructor(options: SwimOptions<DurationLike> = {}) {
+    validateOptions("Swim", options, { known: "a list of strings", periodMs: "a duration", goneAfterMs: "a duration" });
+    const { known = [], periodMs = 10_000, goneAfterMs = 600_000 } = options;
     super();
     this.#silence = new Silence({ intervalMs: periodMs, timeoutMs: goneAfterMs });
     const [own, service] = ref(this).address.split("/") as [string, string];

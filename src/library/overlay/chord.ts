@@ -10,7 +10,7 @@
  * A `Place` is a node's key with a ref to it. The message `look` returns a node's neighbours. `this.question(kind, place, "look")` sends it, and
  * `answered` later gets the kind with the answer, or with undefined if that node is gone.
  */
-import { milliseconds, type DurationLike, Rejection, type Messages, type Outcome, type Widened } from "maceken";
+import { milliseconds, type DurationLike, Rejection, type Messages, type Outcome, validateOptions } from "maceken";
 import { isBetween, isUpTo, keyAfter, keyDigits, type Key } from "./key.ts";
 import { indexAt, type Founders, type Found, type OverlayApi, type Place, type Stage } from "./overlay.ts";
 import { OverlayNode, type Hop } from "./overlay-node.ts";
@@ -87,7 +87,7 @@ const highestFinger = keyDigits * 4 - 1;
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("table", ({ overlay }) => new Dht(overlay));
  */
-export class Chord<Read = never> extends OverlayNode<ChordApi> implements ChordApi {
+export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   /** The messages of this service. */
   static override readonly messages: Messages<Chord, ChordApi> = {
     ...OverlayNode.messages,
@@ -112,13 +112,15 @@ export class Chord<Read = never> extends OverlayNode<ChordApi> implements ChordA
   /** A node that says it is this node's predecessor, while the present one is asked whether it is still there. */
   #candidate: Place<ChordApi> | null = null;
 
-  constructor({
-    founders,
-    successors = 4,
-    periodMs = 30_000,
-    fingerMs = 60_000,
-    goneAfterMs = 600_000,
-  }: ChordOptions<Widened<DurationLike, Read>>) {
+  constructor(options: ChordOptions<DurationLike>) {
+    validateOptions("Chord", options, {
+      founders: ["a list", "an object"],
+      successors: "a number",
+      periodMs: "a duration",
+      fingerMs: "a duration",
+      goneAfterMs: "a duration",
+    });
+    const { founders, successors = 4, periodMs = 30_000, fingerMs = 60_000, goneAfterMs = 600_000 } = options;
     super(milliseconds(goneAfterMs));
     if (founders.length <= successors)
       throw new Rejection(`Chord with ${successors} successors begins with at least ${successors + 1} members`, {

@@ -10,7 +10,7 @@
  * A `Place` is a node's key with a ref to it. `this.question(kind, place, method, …)` sends a message to that node, and
  * `answered` later gets the kind with the answer, or with undefined if that node is gone (overlay-node.ts).
  */
-import { milliseconds, type DurationLike, type Messages, type Widened } from "maceken";
+import { milliseconds, type DurationLike, type Messages, validateOptions } from "maceken";
 import { sharedDigits, type Key } from "./key.ts";
 import { LeafSet, nearestOf } from "./leaf-set.ts";
 import { indexAt, type Founders, type OverlayApi, type Place, type Stage } from "./overlay.ts";
@@ -106,7 +106,7 @@ export interface PastryApi extends OverlayApi {
  *   .service("overlay", () => new Pastry({ founders }))
  *   .service("table", ({ overlay }) => new Dht(overlay));
  */
-export class Pastry<Read = never> extends OverlayNode<PastryApi> implements PastryApi {
+export class Pastry extends OverlayNode<PastryApi> implements PastryApi {
   /** The messages of this service. */
   static override readonly messages: Messages<Pastry, PastryApi> = {
     ...OverlayNode.messages,
@@ -124,13 +124,15 @@ export class Pastry<Read = never> extends OverlayNode<PastryApi> implements Past
   #nextLeaf = 0;
   #nextEntry = 0;
 
-  constructor({
-    founders,
-    side = 4,
-    periodMs = 30_000,
-    tableMs = 20_000,
-    goneAfterMs = 600_000,
-  }: PastryOptions<Widened<DurationLike, Read>>) {
+  constructor(options: PastryOptions<DurationLike>) {
+    validateOptions("Pastry", options, {
+      founders: ["a list", "an object"],
+      side: "a number",
+      periodMs: "a duration",
+      tableMs: "a duration",
+      goneAfterMs: "a duration",
+    });
+    const { founders, side = 4, periodMs = 30_000, tableMs = 20_000, goneAfterMs = 600_000 } = options;
     super(milliseconds(goneAfterMs));
     this.#options = { periodMs: milliseconds(periodMs), tableMs: milliseconds(tableMs) };
     this.leaves = new LeafSet(this.own, side);

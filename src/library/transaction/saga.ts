@@ -20,7 +20,7 @@ import {
   type Ref,
   type Reply,
   type Timer,
-  type Widened,
+  validateOptions,
 } from "maceken";
 
 /**
@@ -170,7 +170,7 @@ export interface Saga {
  *   }
  * }
  */
-export class Sagas<Read = never> extends Service {
+export class Sagas extends Service {
   /** The messages of this service. */
   static readonly messages: Messages<Sagas, {}> = {};
   /** Sagas that are not over, or that have a step without an answer that may still have to be undone. */
@@ -178,7 +178,9 @@ export class Sagas<Read = never> extends Service {
   readonly #giveUpAfterMs: number;
   readonly #undoAgainAfterMs: number;
 
-  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions<Widened<DurationLike, Read>> = {}) {
+  constructor(options: SagasOptions<DurationLike> = {}) {
+    validateOptions("Sagas", options, { giveUpAfterMs: "a duration", undoAgainAfterMs: "a duration" });
+    const { giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 } = options;
     super();
     this.#giveUpAfterMs = milliseconds(giveUpAfterMs);
     this.#undoAgainAfterMs = milliseconds(undoAgainAfterMs);

@@ -24,7 +24,7 @@ import {
   type Ref,
   type Reply,
   type Timer,
-  type Widened,
+  validateOptions,
 } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 import { Locks } from "./locks.ts";
@@ -141,7 +141,7 @@ interface Held {
  * @example
  * app({ version: 1 }).service("transactions", () => new TwoPhaseCommit());
  */
-export class TwoPhaseCommit<Read = never> extends Service implements Transactions, FailureUser {
+export class TwoPhaseCommit extends Service implements Transactions, FailureUser {
   /** The messages of this service. */
   static readonly messages: Messages<TwoPhaseCommit, TwoPhaseCommitApi> = {
     prepare: { from: "peers" },
@@ -169,7 +169,9 @@ export class TwoPhaseCommit<Read = never> extends Service implements Transaction
    */
   readonly #endings = new Map<string, Map<number, Ending>>();
 
-  constructor({ decideWithinMs = 60_000, detector }: TwoPhaseCommitOptions<Widened<DurationLike, Read>> = {}) {
+  constructor(options: TwoPhaseCommitOptions<DurationLike> = {}) {
+    validateOptions("TwoPhaseCommit", options, { decideWithinMs: "a duration", detector: "an object" });
+    const { decideWithinMs = 60_000, detector } = options;
     super();
     this.#decideWithinMs = milliseconds(decideWithinMs);
     [this.#node, this.#name] = ref<TwoPhaseCommit>(this).address.split("/") as [string, string];

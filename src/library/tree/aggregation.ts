@@ -17,7 +17,7 @@ import {
   type Ref,
   type Reply,
   type Timer,
-  type Widened,
+  validateOptions,
 } from "maceken";
 import type { Tree, TreeUser } from "./tree.ts";
 
@@ -75,7 +75,7 @@ export interface AggregationApi<T> {
  *   .service("tree", () => new RandTree({ roots: ["ann", "ben"] }))
  *   .service("highest", ({ tree }) => new Highest({ tree, value: 20 }));
  */
-export abstract class Aggregation<T, Read = never> extends Service implements TreeUser {
+export abstract class Aggregation<T> extends Service implements TreeUser {
   /** The messages of this service. */
   static readonly messages: Messages<Aggregation<unknown>, AggregationApi<unknown>> = {
     report: { from: "peers" },
@@ -90,7 +90,9 @@ export abstract class Aggregation<T, Read = never> extends Service implements Tr
   /** This node is the root, or is connected to it. */
   isAttached: boolean;
 
-  constructor({ tree, value, delayMs = 1_000 }: AggregationOptions<T, Widened<DurationLike, Read>>) {
+  constructor(options: AggregationOptions<T, DurationLike>) {
+    validateOptions("Aggregation", options, { tree: "an object", value: "anything", delayMs: "a duration" });
+    const { tree, value, delayMs = 1_000 } = options;
     super();
     this.#tree = tree;
     this.#value = value;
@@ -193,7 +195,7 @@ export function summaryOf(number: number): Summary {
  *     ({ tree }) => new Summaries({ tree, value: summaryOf(20) }),
  *   );
  */
-export class Summaries<Read = never> extends Aggregation<Summary, Read> {
+export class Summaries extends Aggregation<Summary> {
   /** Combines two summaries into the summary of all their numbers. */
   protected combine(a: Summary, b: Summary): Summary {
     return { count: a.count + b.count, sum: a.sum + b.sum, min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };

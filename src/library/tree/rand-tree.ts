@@ -11,7 +11,7 @@
  * Each link between a child and its parent has a number that the child chooses, so that late messages about an older
  * link are ignored (tree.ts).
  */
-import type { DurationLike, Messages, Ref, Timer, Widened } from "maceken";
+import { type DurationLike, type Messages, type Ref, type Timer, validateOptions } from "maceken";
 import { TreePlace, type Tree, type TreeUser } from "./tree.ts";
 import { WatchingNode, type WatchApi, type WatchOptions } from "./watching-node.ts";
 import { nodeOf } from "../overlay/node-of.ts";
@@ -77,7 +77,7 @@ const fromPeers = { from: "peers" } as const;
  *     ({ tree }) => new Summaries({ tree, value: summaryOf(20) }),
  *   );
  */
-export class RandTree<Read = never> extends WatchingNode<RandTreeApi> implements Tree, RandTreeApi {
+export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTreeApi {
   /** The messages of this service. */
   static override readonly messages: Messages<RandTree, RandTreeApi> = {
     ...WatchingNode.messages,
@@ -107,7 +107,15 @@ export class RandTree<Read = never> extends WatchingNode<RandTreeApi> implements
   #asked: string | null = null;
   #nextTry: Timer | null = null;
 
-  constructor({ roots, maxChildren = 8, ...watch }: RandTreeOptions<Widened<DurationLike, Read>>) {
+  constructor(options: RandTreeOptions<DurationLike>) {
+    validateOptions("RandTree", options, {
+      roots: "a list of strings",
+      maxChildren: "a number",
+      failures: "an object",
+      periodMs: "a duration",
+      goneAfterMs: "a duration",
+    });
+    const { roots, maxChildren = 8, ...watch } = options;
     super(watch);
     this.#roots = [...roots];
     this.#maxChildren = maxChildren;

@@ -8,7 +8,7 @@
  * move in the tree (group.ts), and while the root changes, because the old root hands on the messages that it has had.
  * Each node knows the nodes above it. So a cycle, which can arise when the overlay changes, is found and cut.
  */
-import type { DurationLike, Messages, Outcome, Ref, Timer, Widened } from "maceken";
+import { type DurationLike, type Messages, type Outcome, type Ref, type Timer, validateOptions } from "maceken";
 import { keyOf, type Key } from "../overlay/key.ts";
 import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
 import { Group, type GroupMember, type GroupMessage, type History } from "./group.ts";
@@ -116,7 +116,7 @@ const maxBatchSize = 100;
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("groups", ({ overlay }) => new Scribe({ overlay }));
  */
-export class Scribe<Read = never> extends WatchingNode<ScribeApi> implements OverlayUser, ScribeApi {
+export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, ScribeApi {
   /** The messages of this service. */
   static override readonly messages: Messages<Scribe, ScribeApi> = {
     ...WatchingNode.messages,
@@ -137,7 +137,15 @@ export class Scribe<Read = never> extends WatchingNode<ScribeApi> implements Ove
   protected drawn = 0;
   #sent = 0;
 
-  constructor({ overlay, kept = 100, ...watch }: ScribeOptions<Widened<DurationLike, Read>>) {
+  constructor(options: ScribeOptions<DurationLike>) {
+    validateOptions("Scribe", options, {
+      overlay: "an object",
+      kept: "a number",
+      failures: "an object",
+      periodMs: "a duration",
+      goneAfterMs: "a duration",
+    });
+    const { overlay, kept = 100, ...watch } = options;
     super(watch);
     this.#overlay = overlay;
     this.#kept = kept;

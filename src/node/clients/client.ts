@@ -10,11 +10,11 @@ import type { Outcome } from "../../base/rejection.ts";
 import { asText, formatGiven } from "../../base/visible-text.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { stampCall } from "../../codec/call-stamp.ts";
-import type { Widened } from "../../service/widened.ts";
 import type { Client } from "../../service/messages.ts";
 import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
 import type { CallTries, Exchange } from "./client-exchange.ts";
+import { validateClientOptions } from "./client-options.ts";
 import { sessionsWith } from "./client-sessions.ts";
 import { encodeArgumentValues, formatSession, sessionHeader, valueMediaType } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
@@ -22,7 +22,6 @@ import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
-import type { OptionsParameter, OrErased } from "../../service/foreign-options.ts";
 
 /**
  * Limits and headers of a client: the second argument of `client`.
@@ -86,20 +85,14 @@ export interface ClientSettings {
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
-export function client<T, Read = never, Use extends unknown = null>(
-  url: string,
-  options?: OptionsParameter<ClientOptions<Widened<DurationLike, Read>>, "headers" | "reportWaiting", Use>,
-): OrErased<Client<T>, Client<any>, Use>;
-export function client<T, Read = never>(
-  url: string,
-  options: ClientOptions<Widened<DurationLike, Read>> = {},
-): Client<T> {
+export function client<T>(url: string, options?: ClientOptions<DurationLike>): Client<T> {
+  validateClientOptions(options);
   const { origin, path, query } = parseTarget(url);
   const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options ?? {};
   const settings = {
-    deadlineMs: asNumber("deadlineMs", optionMs("deadlineMs", deadlineMs)),
-    retryDelayMs: asNumber("retryDelayMs", optionMs("retryDelayMs", retryDelayMs)),
-    maxConnections: asNumber("maxConnections", maxConnections),
+    deadlineMs: optionMs("deadlineMs", deadlineMs),
+    retryDelayMs: optionMs("retryDelayMs", retryDelayMs),
+    maxConnections: Number(maxConnections),
     reportWaiting,
   };
   const { headers, idempotencyKey } = options ?? {};
@@ -148,12 +141,6 @@ export function client<T, Read = never>(
 /** A lone surrogate cannot be encoded. It becomes U+FFFD, and the node answers that it has no such method. */
 function encodedMethod(method: string): string {
   return encodeURIComponent(method.replace(/\p{Surrogate}/gu, "\ufffd"));
-}
-
-/** Digits, null and booleans stand for their numbers, as they do in arithmetic. Errors: MK_USAGE. */
-function asNumber(name: string, given: unknown): number {
-  if (typeof given !== "object" || given === null) return Number(given);
-  throw new MaceKenError("MK_USAGE", `${name} is a number, unlike ${formatGiven(given)}`);
 }
 
 /** The error does not show the value, which may be a secret. Errors: MK_USAGE. */

@@ -7,6 +7,7 @@ import "../../base/async-context-node.ts";
 import { type AsyncContext, callInContext, enterContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { keyNotAString } from "../../base/service-key.ts";
+import { type OptionTypes, validateOptions } from "../../base/options.ts";
 import { isImmutable } from "../../codec/primitive.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
@@ -18,6 +19,13 @@ import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
 import { copyArguments } from "../../turn/state/payload.ts";
 import type { CallOptions } from "./mace-node.ts";
+
+const callOptionTypes: OptionTypes<CallOptions> = { idempotencyKey: "a string", user: "anything" };
+
+/** Call it where the program passes the options, because the client of a key is only made later. Errors: MK_USAGE. */
+export function validateCallOptions(options: CallOptions | undefined): void {
+  validateOptions("the client", options, callOptionTypes);
+}
 
 /** Errors: MK_USAGE if an option is invalid. */
 export function localClient(

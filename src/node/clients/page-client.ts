@@ -13,6 +13,7 @@ import { Reader } from "../../codec/reader.ts";
 import { parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { ClientOptions } from "./client.ts";
+import { validateClientOptions } from "./client-options.ts";
 import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { queryForLostSegments } from "./service-url.ts";
@@ -26,6 +27,7 @@ export { keyUrl } from "./service-url.ts";
 
 /** `url` may be relative to the page, such as "/api/orders". Each call has an Idempotency-Key. */
 export function client(url: string, options: ClientOptions<DurationLike> = {}): object {
+  validateClientOptions(options);
   const query = queryForLostSegments(url);
   const { headers, idempotencyKey } = options;
   const deadlineMs = optionMs("deadlineMs", options.deadlineMs ?? 30_000);

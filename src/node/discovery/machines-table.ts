@@ -43,7 +43,7 @@ export interface MachineState {
   /** The parts whose process on this machine is loading, or is waiting for its restart. */
   readonly starts: readonly number[];
   readonly isLeaving: boolean;
-  /** Whether the machine has --take-back, and some parts still have a higher version. */
+  /** Whether the machine has --take-back-from, and some parts still have a higher version. */
   readonly takesBack: boolean;
   /** The stage of each process that takes part in a deployment, by part. Absent in a row that 0.3.0 has stored. */
   readonly stages?: Readonly<Record<number, DeploymentStage>>;

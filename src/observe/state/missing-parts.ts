@@ -72,7 +72,7 @@ export function mixedVersions(
   const count = heldMessages === 0 ? "" : ` (${heldMessages} so far)`;
   return {
     why: `the app has ${groups.join(" and ")}; messages from newer parts to older ones are held back${count}`,
-    remedy: `Finish the deployment: start version ${distinct.at(-1)} for the older parts. If one of them refuses it, remove the cause that its error names, for example with \`maceken calls cancel\`. To go back, start version ${distinct[0]} with --take-back.`,
+    remedy: `Finish the deployment: start version ${distinct.at(-1)} for the older parts. If one of them refuses it, remove the cause that its error names, for example with \`maceken calls cancel\`. To go back, start version ${distinct[0]} with --take-back-from ${distinct.at(-1)}.`,
   };
 }
 

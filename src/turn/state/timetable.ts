@@ -6,6 +6,7 @@
 import { Cron, CronPattern } from "croner";
 import { type DurationLike, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { validateOptions } from "../../base/options.ts";
 import { cronMode as mode, cronProblem, rewrittenCron } from "../../service/cron-expression.ts";
 import type { Schedule } from "../../service/turn-context.ts";
 
@@ -48,20 +49,21 @@ export interface Planned {
   readonly timetable: Timetable | undefined;
 }
 
+const scheduleTypes = { cron: "a string", timeZone: "a string", periodMs: "anything", name: "a string" } as const;
+
 /** Errors: MK_TIMER_PERIOD. */
 export function plan(schedule: Schedule<DurationLike>, now: number): Planned {
-  const { name } = schedule;
-  if (name !== undefined && (typeof name !== "string" || name === ""))
-    throw new MaceKenError("MK_TIMER_PERIOD", "the name of a timer must be a text");
+  validateOptions("a schedule", schedule, scheduleTypes, "MK_TIMER_PERIOD");
+  const { name, cron, timeZone, periodMs: period } = schedule as Timetable & { readonly periodMs?: DurationLike };
+  if (name === "") throw new MaceKenError("MK_TIMER_PERIOD", "the name of a timer must not be empty");
+  if ((cron === undefined ? timeZone : period) !== undefined)
+    throw new MaceKenError("MK_TIMER_PERIOD", "a schedule has either `periodMs`, or `cron` and its `timeZone`");
   const named = name === undefined ? {} : { name };
-  if (!("cron" in schedule)) {
-    const periodMs = millisecondsOf(schedule.periodMs);
+  if (cron === undefined) {
+    const periodMs = millisecondsOf(period!);
     return { dueAt: now + periodMs, periodMs, timetable: name === undefined ? undefined : named };
   }
-  const { cron, timeZone = "UTC" } = schedule;
-  if (typeof cron !== "string" || typeof timeZone !== "string")
-    throw new MaceKenError("MK_TIMER_PERIOD", "`cron` and `timeZone` of a schedule must be texts");
-  const timetable = { ...named, cron: rewrittenCron(cron), timeZone: timeZone.trim() };
+  const timetable = { ...named, cron: rewrittenCron(cron), timeZone: timeZone?.trim() ?? "UTC" };
   const dueAt = nextTime(timetable, now);
   return { dueAt, periodMs: Math.max(1, nextTime(timetable, dueAt) - dueAt), timetable };
 }

@@ -38,10 +38,13 @@ class RealShop extends GatedKernels {
   deploy(name: NodeName): boolean {
     const [from, to] = this.starts[name] === 0 ? (["old", "present"] as const) : (["present", "old"] as const);
     try {
-      this.restart(name, { app: appOf(this.#pair, name, to), takesBack: to === "old" });
+      this.restart(name, {
+        app: appOf(this.#pair, name, to),
+        takesBack: to === "old" ? appOf(this.#pair, name, from).version : undefined,
+      });
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
-      this.restart(name, { app: appOf(this.#pair, name, from), takesBack: false });
+      this.restart(name, { app: appOf(this.#pair, name, from), takesBack: undefined });
       return false;
     }
     this.starts[name]++;

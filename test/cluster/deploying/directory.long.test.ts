@@ -126,7 +126,7 @@ test("a part that refuses after another one has changed keeps its old process, a
 
 test("a deployment that is stuck is taken back with the command that it names", async () => {
   const { start, old, url } = await mixed();
-  await start(1, "--take-over", "--take-back").url();
+  await start(1, "--take-over", "--take-back-from", "2").url();
   assert.equal((await old.ended).code, exitCode.ok);
   await runs(url, 1, 1);
 });
@@ -137,7 +137,10 @@ test("no start says that the data are unchanged while the parts have different v
   for (const version of [1, 2]) {
     const { code, stderr } = await start(version).ended;
     assert.equal(code, exitCode.appFailed);
-    assert.match(stderr, /remedy: Some parts may have version 2 already[^\n]*previous version with --take-back\.\n$/);
+    assert.match(
+      stderr,
+      /remedy: Some parts may have version 2 already[^\n]*previous version with --take-back-from 2\.\n$/,
+    );
   }
   folder.unset("refuse");
   await runs(await start(2).url(), 2, 2);

@@ -119,7 +119,7 @@ describe("deployments on several machines", {
     await parent.until(/part 1 did not start[^]*stop all machines of version 2.*--take-back/, "stderr");
     await parent.kill("SIGTERM");
     await old.until(/part 0 of counters cannot run/, "stderr");
-    await runs((await start(1, "--take-back")).url, 1, 1);
+    await runs((await start(1, "--take-back-from", "2")).url, 1, 1);
   });
 
   test("a killed part keeps its version whatever was copied over its files, and a hung one is replaced", async (t) => {

@@ -6,9 +6,9 @@ import { advisedVersion } from "./operator.ts";
 
 test("the operator starts the version that a note names, and never takes one back", () => {
   const lines: readonly (readonly [string, number | undefined])[] = [
-    ["remedy: Start version 12 on any machine. To go back, start version 11 with --take-back.", 12],
+    ["remedy: Start version 12 on any machine. To go back, start version 11 with --take-back-from 12.", 12],
     ["remedy: To go on, correct the code, and run version 3 or a higher one with --take-over.", 3],
-    ["remedy: To go back, start version 11 with --take-over --take-back.", undefined],
+    ["remedy: To go back, start version 11 with --take-over --take-back-from 12.", undefined],
     ["MK_VERSION_LOWER: the data were written by version 4 of the app, but this is version 2", 4],
     ["info  all parts run version 2", undefined],
     ["info  version 5 of the app is tried on a copy of each part of carts", undefined],

@@ -71,7 +71,7 @@ export class VersionedNode {
   /** The name of a key whose waking ends the process. */
   poisonKey: string | undefined;
   readonly #setting: KernelSetting & {
-    takesBack: boolean;
+    takesBack?: number | undefined;
     repeatConsentAt?: number | undefined;
     crashNote?: CrashNote;
     readonly watch: TurnWatch;
@@ -92,7 +92,7 @@ export class VersionedNode {
       },
     };
     this.sleeps = sleeps;
-    this.#setting = { sleepsNow: () => this.sleeps, takesBack: false, watch, ...setting };
+    this.#setting = { sleepsNow: () => this.sleeps, watch, ...setting };
     this.#running = first;
     this.node = new KernelOnFiles(appOf(first), this.#setting);
   }
@@ -109,7 +109,7 @@ export class VersionedNode {
   deploy(next: string | Version): MaceKenError | undefined {
     this.node.notes.length = 0;
     this.#setting.crashNote = this.#crashNotes.open();
-    this.#setting.takesBack = typeof next !== "string" && next.takesBack === true;
+    this.#setting.takesBack = typeof next !== "string" && next.takesBack === true ? this.state.version : undefined;
     this.#setting.repeatConsentAt = typeof next === "string" ? undefined : parseConsent(next.repeatUpgrade);
     try {
       this.node.restart(appOf(next));

@@ -29,10 +29,10 @@ export interface SimulatedNodeOptions {
   readonly app: AppDefinition;
   readonly dials: readonly string[];
   readonly limits?: Partial<KernelLimits>;
-  /** Like `maceken run --drain-frames`. */
+  /** Like `maceken run --drain-calls`. */
   readonly drains?: boolean;
-  /** Like `maceken run --take-back`. */
-  readonly takesBack?: boolean;
+  /** Like `maceken run --take-back-from`. */
+  readonly takesBack?: number | undefined;
   /** Like `maceken run --accept any`: only the nodes that it dials are listed. */
   readonly acceptsAny?: boolean;
   /** Uses the real turn log instead of the simple disk. */
