@@ -270,7 +270,7 @@ test("the option is refused where there is no owner, and unless it is true or fa
   for (const [declare, message] of [
     [() => empty.keyed("clubs/:club", Club, { needsOwner: true }), /has `needsOwner`, but no owner/],
     // @ts-expect-error the types refuse it too
-    [() => clubs({ needsOwner: "yes" }), /neither true nor false/],
+    [() => clubs({ needsOwner: "yes" }), /must be true or false/],
   ] as const)
     assert.throws(declare, { code: "MK_SERVICE_INVALID", message });
 });

@@ -30,21 +30,21 @@ class Item extends Service {
   }
 }
 
-const inTurnUses = {
-  every: (runner: Runner, options: any) => runner.turn.every(runner.tick, { cron: "0 2 * * *", ...options }),
-  outside: (runner: Runner, options: any) => runner.turn.outside({ effect: "mail", ...options }),
-  page: (_: Runner, options: any) => Item.lists.all().page(options),
-  pages: (_: Runner, options: any) => Item.lists.all().pages(options),
-  select: (_: Runner, options: any) => select(Item.lists.all(), options),
-  selectedPage: (_: Runner, options: any) => select(Item.lists.all(), {}).page(options),
+const inTurnUses: Record<string, (turn: any, options: any) => unknown> = {
+  every: (turn, options) => turn.every(Runner.prototype.tick, { cron: "0 2 * * *", ...options }),
+  outside: (turn, options) => turn.outside({ effect: "mail", ...options }),
+  page: (_, options) => Item.lists.all().page(options),
+  pages: (_, options) => Item.lists.all().pages(options),
+  select: (_, options) => select(Item.lists.all(), options),
+  selectedPage: (_, options) => select(Item.lists.all(), {}).page(options),
 };
 
 class Runner extends Service<any> {
   static readonly messages = { run: true } as const;
   /** Returns the message of the error, if there is one. */
-  run(use: keyof typeof inTurnUses, options: object): string | undefined {
+  run(use: string, options: object): string | undefined {
     try {
-      inTurnUses[use](this, options);
+      inTurnUses[use]!(this.turn, options);
       return undefined;
     } catch (error) {
       return (error as Error).message;
@@ -73,12 +73,16 @@ async function inNode(use: (node: any) => unknown, options?: object): Promise<vo
   use(node);
 }
 
-function inTurn(use: keyof typeof inTurnUses): Use {
+function inTurn(use: string): Use {
   return (options) =>
-    inSystem(async (system) => {
-      const message = await system.client("shop/runner").run(use, options);
-      if (message !== undefined) throw new Error(message);
-    });
+    inSystem(
+      async (system) => {
+        const message = await system.client("shop/runner").run(use, options);
+        if (message !== undefined) throw new Error(message);
+      },
+      { shop },
+      { effects: { shop: { mail: () => 1 } } },
+    );
 }
 
 const startService = (make: () => any) => inSystem(nothing, { shop: empty.service("one", make) });

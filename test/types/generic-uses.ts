@@ -13,7 +13,7 @@ import {
   type Messages,
   type Ref,
 } from "maceken";
-import type { ClientOptions, Duration, EffectOptions, NodeOptions, Schedule } from "maceken";
+import type { ClientOptions, Duration, EffectOptions, Schedule } from "maceken";
 import type { CheckOptions } from "maceken/check";
 import type { ChordOptions, ScribeOptions, SilenceOptions } from "maceken/services";
 import type { SimulateOptions } from "maceken/sim";
@@ -91,8 +91,6 @@ export const extended = <T extends Counter>(given: App<{ counter: T }>): AnyApp 
   given.service("same", (made) => made.counter);
 
 // Options that are read. They are numbers unless a type argument allows texts.
-export const ofNode = <S>({ maxTurnMs = 0, maxMessageBytes = 0 }: NodeOptions<S>): number =>
-  maxTurnMs * maxMessageBytes;
 export const ofClient = ({ deadlineMs = 0 }: ClientOptions): number => deadlineMs;
 export const ofCheck = ({ maxSeconds = 0 }: CheckOptions): number => maxSeconds;
 export const ofSimulation = ({ faultyMs = 0 }: SimulateOptions): number => faultyMs;
@@ -106,7 +104,6 @@ export const ofDuration = (length: Duration): Plain => length;
 export const ofEffect = ({ timeoutMs }: EffectOptions): Plain => timeoutMs;
 export const ofSchedule = (schedule: Schedule): Plain => ("periodMs" in schedule ? schedule.periodMs : undefined);
 export const ofCrash = ({ downMs }: CrashOptions): Plain => downMs;
-export const ofKept = <S>({ keepAnswers, keepArchive }: NodeOptions<S>): Plain => keepAnswers ?? keepArchive;
 export const fakedAdvance = <A extends Apps>(lengths: Duration[]): Pick<System<A>, "advance"> => ({
   advance: async (length: Duration) => void lengths.push(length),
 });

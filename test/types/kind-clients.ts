@@ -85,23 +85,13 @@ is<null>()(await api.tickets("acme", "1").close());
 for await (const { rows } of api.orgs("acme").tickets.live("open")) is<{ id: string; at: string }[]>()(rows);
 export const keyOf = ({ params }: KeptCall): string | undefined => params?.[0];
 
-// Kinds beside one that was unnamed.
-const mixed = desk.keyed("counters/:key", Counter, { wasUnnamed: true });
-is<number>()(await browserClient<typeof mixed>("/")["ann"]!.add());
-is<string>()(await browserClient<typeof mixed>("/").orgs("acme").open("printer"));
-const mixedNode = await startNode({ app: mixed, name: "desk", data: "data" });
-is<number>()(await mixedNode.client("ann").add());
-is<string>()(await mixedNode.client("orgs")("acme").open("printer"));
-
 // Systems and worlds.
-const system = await startSystem({ desk, mixed });
+const system = await startSystem({ desk });
 is<string>()(await system.client("desk/orgs", { user })("acme").open("printer"));
-is<string>()(await system.client("mixed/orgs")("acme").open("printer"));
 is<Ticket | undefined>()(system.read("desk/tickets")("acme", "1"));
 is<string>()(system.inspect("desk/tickets")("acme", "1"));
 is<"close" | "get">()(system.sent("desk/tickets")("acme", "1")[0]!.method);
 is<Counter>()(system.read("desk/counter"));
-is<Counter>()(system.read("mixed/ann"));
 is<string>()(system.inspect("desk/counter"));
 call<typeof Ticket>("desk/tickets")("acme", "1").close();
 export const ticketIn = (view: WorldView) => view.service<Ticket>("desk/tickets", "acme", "1")?.status;

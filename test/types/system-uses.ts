@@ -18,7 +18,12 @@ export class Counter extends Service {
   }
 }
 const shop = app({ version: 1 }).service("counter", () => new Counter());
-const carts = app({ version: 1 }).keyed("counters/:key", Counter, { wasUnnamed: true });
+class Cart extends Counter {
+  constructor(_id: string) {
+    super();
+  }
+}
+const carts = app({ version: 1 }).keyed("carts/:id", Cart);
 type Shop = System<{ shop: typeof shop }>;
 type AnyApp = App<any, any, any, any>;
 const system = await startSystem({ shop });
@@ -32,7 +37,7 @@ is<Counter>()(system.read<"shop/counter">("shop/counter"));
 
 // Addresses that are not literals, and apps without types.
 declare const key: string;
-is<Counter>()(both.read(`carts/${key}`));
+is<Cart | undefined>()(both.read("carts/carts")(key));
 is<string>()(system.inspect(anything));
 is<string>()(system.inspect("other" as never));
 system.client(anything) as Client<Counter>;

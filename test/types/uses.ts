@@ -7,6 +7,7 @@ import {
   app,
   durable,
   peer,
+  peerKeys,
   ref,
   Rejection,
   Service,
@@ -507,12 +508,18 @@ export class Described extends Service {
 
 // ---------------------------------------------------------------------------------------- named services beside keyed ones
 
+class KeyedSeller extends Seller {
+  constructor(_key: string) {
+    super();
+  }
+}
+
 export async function namedBesideKeyed(): Promise<void> {
   const first = app({ version: 1 })
     .service("described", () => new Described())
-    .keyed("sellers/:key", Seller, { wasUnnamed: true });
+    .keyed("sellers/:key", KeyedSeller);
   const last = app({ version: 1 })
-    .keyed("sellers/:key", Seller, { wasUnnamed: true })
+    .keyed("sellers/:key", KeyedSeller)
     .service("described", () => new Described())
     .service("other", ({ described }) => (described.count(), new Described()));
   // @ts-expect-error the name is taken
@@ -524,13 +531,13 @@ export async function namedBesideKeyed(): Promise<void> {
     await startNode({ app: last, name: "a", parts: 8, data: "d" }),
   ]) {
     const count: number = await node.client("described").count();
-    const text: string = await node.client(`ann ${count}`).answer("text");
+    const text: string = await node.client("sellers")(`ann ${count}`).answer("text");
     // @ts-expect-error a named service has none of the keyed messages
     await node.client("described").answer(text);
   }
-  const { described, ann } = peer<typeof first>("a");
+  const { described } = peer<typeof first>("a");
   void described.count();
-  void ann!.answer("text");
+  void peerKeys<typeof first>("a").sellers("ann").answer("text");
   // @ts-expect-error a part is written as "3/8"
   await startNode({ app: first, name: "a", part: 3, data: "d" });
 }
@@ -544,23 +551,29 @@ class Register extends Service<{ print: (args: [line: string]) => Promise<void> 
   }
 }
 
+class KeyedDepot extends Depot {
+  constructor(_key: string) {
+    super();
+  }
+}
+
 export async function inParts(): Promise<void> {
   const depots = app({ version: 1 })
-    .keyed("depots/:key", Depot, { wasUnnamed: true })
+    .keyed("depots/:key", KeyedDepot)
     .service("register", () => new Register());
   const office = app({ version: 1 }).service("register", () => new Register());
   const system = await startSystem(
     { depots, office },
     { parts: { depots: 2 }, effects: { depots: { print: (line) => void line.trim() } } },
   );
-  await system.client("depots/north").add("apples");
+  await system.client("depots/depots")("north").add("apples");
   (await system.client("depots/register").size()) satisfies number;
   // @ts-expect-error a named service is no key
   await system.client("depots/register").add("apples");
   // @ts-expect-error nor is a key a named service
-  system.read("depots/north").size();
-  await system.move("depots", "north");
-  system.crash("depots", { key: "north", downMs: "1 min" });
+  system.read("depots/depots")("north")!.size();
+  await system.move("depots", "depots/north");
+  system.crash("depots", { key: "depots/north", downMs: "1 min" });
   // @ts-expect-error a node without keyed services has no parts
   await startSystem({ depots, office }, { parts: { office: 2 } });
   // @ts-expect-error also if no node has any
