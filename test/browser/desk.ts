@@ -42,5 +42,5 @@ function authenticate({ headers }: Request): string | undefined {
 export const desks = app({ version: 1 })
   .service("desk", () => new Desk())
   .keyed("desks/:key", Desk as new (key: string) => Desk, { wasUnnamed: true })
-  .http({ basePath: "/api", authenticate });
+  .http({ exactPaths: false, basePath: "/api", authenticate });
 export default desks;

@@ -40,7 +40,7 @@ class Chat extends Service {
   }
 }
 
-const chats = app({ version: 1 }).keyed(() => new Chat());
+const chats = app({ version: 1 }).keyed("chats/:key", Chat, { wasUnnamed: true });
 
 test("changes of one key do not run the queries of others", async (t) => {
   const { node, url } = await run(chats);

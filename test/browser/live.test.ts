@@ -197,8 +197,9 @@ const poll = (url: string, body: unknown, headers = {}): Promise<Response> =>
 test("keyed services are live, and `authenticate` gets each question as the GET that would ask it", async (t) => {
   const asked: [string, AskedMessage][] = [];
   const carts = app({ version: 1 })
-    .keyed(() => new Orders())
+    .keyed("orders/:key", Orders as new (key: string) => Orders, { wasUnnamed: true })
     .http({
+      exactPaths: false,
       authenticate(request, message) {
         const { pathname, searchParams } = new URL(request.url);
         asked.push([`${request.method} ${pathname} ${searchParams.get("args")}`, message]);
@@ -209,8 +210,8 @@ test("keyed services are live, and `authenticate` gets each question as the GET 
   const { url } = await run(carts);
   for (const user of ["a/b ?", "-"]) {
     const api = browserClient<typeof carts>(url, { headers: () => ({ "x-user": user }) });
-    const [own, other] = [listened(t, api[user]!.list.live(5)), listened(t, api["bo"]!.list.live(5))];
-    await api[user]!.place("tea");
+    const [own, other] = [listened(t, api.orders(user).list.live(5)), listened(t, api.orders("bo").list.live(5))];
+    await api.orders(user).place("tea");
     await shows(own, ["tea"]);
     await shows(other, "MK_UNAUTHENTICATED");
   }

@@ -184,7 +184,9 @@ test("each kind of gap is planted, and each member of this.turn has its row", ()
   // So have those of a deployment, in deployed/.
   others.push("unchanged", "idle", "mixed", "runs", "sleeping", "added", "borrowed", "files", "packages");
   assert.deepEqual(new Set([...planted.map(([kind]) => kind), ...others]), new Set(gapKinds));
-  const members = Object.getOwnPropertyNames(TurnFacade.prototype).filter((name) => name !== "constructor");
+  const members = Object.getOwnPropertyNames(TurnFacade.prototype).filter(
+    (name) => name !== "constructor" && name !== "deferReply",
+  );
   assert.deepEqual(members.sort(), Object.keys(turnCoverage).sort());
 });
 

@@ -32,7 +32,7 @@ test("a page shows keys of all parts, has seen its own write when the call retur
   const lives = keys.map((key) => listened<unknown>(t, api[key].list.live()));
   for (const [at, key] of keys.entries()) {
     await shows(lives[at]!, []);
-    await last.client("carts")(key).add("by another");
+    await (key === "list" ? last.client(key) : last.client("carts")(key)).add("by another");
     await shows(lives[at]!, ["by another"]);
     await api[key].add("by the page");
     assert.deepEqual(lives[at]!.now().value, ["by another", "by the page"]);

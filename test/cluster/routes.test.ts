@@ -81,7 +81,7 @@ test("any part answers any request over HTTP, and the part of the key judges its
   const data = scratchDirectory("parts");
   const ports: number[] = [];
   for (const part of ["0/2", "1/2"] as const) {
-    const { node } = await started(carts().http({}), { name: "carts", part, data, http: anyPort });
+    const { node } = await started(carts(), { name: "carts", part, data, http: anyPort });
     assert.equal(node.part, part);
     ports.push(node.address.http!.port);
   }

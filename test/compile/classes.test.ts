@@ -352,6 +352,6 @@ test("classes without private instance members are only registered", () => {
   });
   assert.match(
     code,
-    /class A \{static\{\$r\(this,"p#A",\{fields:\["x"\],initialisers:\(\)=>\(\{"x"\(\)\{return \(f\(\)\)\}\}\)\}\);\} x = f\(\); static #s = 1; constructor\(a\) \{ g\(a\) \} \}$/,
+    /class A \{static\{\$r\(this,"p#A",\{fields:\["x"\],initialisers:\(\)=>\(\{"x"\(\)\{return \(f\(\)\)\}\}\)\},1\);\} x = f\(\); static #s = 1; constructor\(a\) \{ g\(a\) \} \}$/,
   );
 });

@@ -476,7 +476,11 @@ describe("pending work whose method is gone", () => {
         ["request", "wait"],
       ],
     );
-    assert.equal(state.timers.size + state.calls.size + state.deferred.size, 0);
+    assert.equal(state.timers.size + state.deferred.size, 0);
+    assert.deepEqual(
+      Array.from(state.calls.values(), ({ what }) => what),
+      ["an event"],
+    );
     const again = a.call("bank.wait", [], { key: "k" });
     assert.equal(codeOf(again), "MK_PARKED");
     assert.ok(

@@ -548,7 +548,7 @@ describe("a new incarnation", () => {
       a.call("desk.ask", ["b", "keep", "new"]);
       test.pass(500);
       const calls = stateOf(b).kept.map(
-        ({ deferred }) => (deferred as unknown as { origin: { call: number } }).origin.call,
+        ({ deferred }) => (deferred as unknown as { forward: { call: number } }).forward.call,
       );
       assert.equal(calls[0], calls[1], "the same number, or this tests nothing");
       // The old one first: it would take the new one's place.

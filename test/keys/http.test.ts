@@ -85,9 +85,9 @@ test("an invalid parameter is refused by each client, with the status 400", asyn
 });
 
 test("the refusal of a long key names the unit of the limit, for each sort of key", async () => {
-  const shop = deskApp().keyed((key) => new Cart(key));
+  const shop = deskApp().keyed("carts/:key", Cart, { wasUnnamed: true });
   for (const http of [{}, { authenticate: () => "ann" }]) {
-    const { url } = await run(shop.http(http));
+    const { url } = await run(shop.http({ ...http, exactPaths: false }));
     for (const path of ["/orgs/KEY/signUp", "/KEY/name"]) {
       assert.equal((await post(url + path.replace("KEY", "🎫".repeat(256)))).status, 200);
       const refusal = await post(url + path.replace("KEY", "🎫".repeat(257)));
@@ -245,7 +245,7 @@ test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a na
 test("a page that gives no key reaches no key, also where the name of the kind could be one", async (t) => {
   const carts = deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true });
   const mixed = deskApp().keyed("carts/:customer", Cart);
-  for (const shop of [carts, mixed.keyed((key) => new Cart(key)), mixed] as (typeof carts)[]) {
+  for (const shop of [carts, mixed] as (typeof carts)[]) {
     const { node, url } = await run(shop);
     const mounted = await serve(t, (request, response) => node.middleware(request, response, () => response.end()));
     const before = node.turn;
@@ -276,8 +276,8 @@ for (const [where, connect] of Object.entries({ "in Node": client, "in a page": 
         assert.equal(await connect<Cart>(url + path).name(), "cart of ann", path);
     });
 
-test("a service or a key without a kind still answers a page after React has called it", async (t) => {
-  const { url } = await run(deskApp().keyed((key) => new Cart(key)));
+test("a service or a key of `wasUnnamed` still answers a page after React has called it", async (t) => {
+  const { url } = await run(deskApp().keyed("carts/:key", Cart, { wasUnnamed: true }).http({ exactPaths: false }));
   const api = browserClient<any>(url) as any;
   assert.deepEqual(await api.reports(undefined).orgs(), await browserClient<Desk>(url).reports.orgs());
   assert.equal(await api["a&b"](null).name(), "cart of a&b");
@@ -285,43 +285,19 @@ test("a service or a key without a kind still answers a page after React has cal
   assert.equal(await api.orgs.name(), "cart of orgs");
 });
 
-test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always has", async () => {
+test("`authenticate` gets the stored name of a key of `wasUnnamed`, with its kind", async () => {
   const seen: AskedMessage[] = [];
   const authenticate = (_: Request, asked: AskedMessage) => `${seen.push(asked)}`;
-  const mixed = deskApp().keyed((key) => new Cart(key));
+  const mixed = deskApp().keyed("carts/:key", Cart, { wasUnnamed: true });
   const { url } = await run(mixed.http({ authenticate, exactPaths: false }));
   for (const path of ["/a%40b/name", "/%23keys/name", "/reports/orgs", "/orgs.--acme/signUp"])
     assert.equal((await post(url + path)).status, 200);
   assert.deepEqual(seen, [
-    { service: "a.-40b", key: "a@b", message: "name" },
-    { service: "0.--.-23keys", key: "#keys", message: "name" },
+    { service: "a.-40b", key: "a@b", kind: "carts", params: { key: "a@b" }, message: "name" },
+    { service: "0.--.-23keys", key: "#keys", kind: "carts", params: { key: "#keys" }, message: "name" },
     { service: "reports", message: "orgs" },
     { service: "orgs.--acme", key: "acme", kind: "orgs", params: { org: "acme" }, message: "signUp" },
   ]);
-});
-
-test("a GET works for each class that one `keyed(make)` makes, whichever keys exist", async () => {
-  class Counter extends Service {
-    static readonly messages: Messages<Counter> = { note: { readOnly: true }, add: true };
-    count = 0;
-    note() {
-      return this.count;
-    }
-    add() {
-      this.count++;
-    }
-  }
-  const { url } = await run(
-    app({ version: 1 }).keyed((key) => (key.startsWith("cart") ? new Cart(key) : new Counter())),
-  );
-  await post(`${url}/cart1/note`, ["tea"]);
-  await post(`${url}/counter1/add`);
-  for (const path of ["/cart1/name", "/cart2/name", "/counter1/note", "/counter2/note"])
-    assert.equal((await fetch(url + path)).status, 200, path);
-  for (const path of ["/cart1/note", "/cart2/note", "/counter2/add"]) {
-    const { status, headers } = await fetch(url + path);
-    assert.deepEqual([status, headers.get("allow")], [405, "POST"], path);
-  }
 });
 
 test("a framework keeps its own routes below the path of a kind", async (t) => {
@@ -335,8 +311,10 @@ test("a framework keeps its own routes below the path of a kind", async (t) => {
 });
 
 test("a framework passes on the requests for a new key that is spelt like the node's own service", async (t) => {
-  const { node } = await run(app({ version: 1 }).keyed((key) => new Cart(key)));
-  await node.client("ann").note("tea");
+  const { node } = await run(
+    app({ version: 1 }).keyed("carts/:key", Cart, { wasUnnamed: true }).http({ exactPaths: false }),
+  );
+  await node.client("carts")("ann").note("tea");
   const url = await serve(t, (request, response) => node.middleware(request, response, () => response.end("0")));
   assert.equal(await (await fetch(`${url}/%23keys/name`)).json(), "cart of #keys");
 });

@@ -99,7 +99,7 @@ class Job extends Service<typeof effects> {
       return this.event;
     } else {
       const reply = turn.event<void>();
-      if (sort === "replyThenSleep") return this.answerLater(reply, delayMs);
+      if (sort === "replyThenSleep") return this.answerLater(reply, delayMs, true);
       if (sort === "replyInTimer") turn.schedule(this.answer, delayMs, reply);
       else void this.answerLater(reply, delayMs);
       return reply;
@@ -129,10 +129,10 @@ class Job extends Service<typeof effects> {
       this.ran();
     }
   }
-  private async answerLater(reply: DurableEvent<void>, delayMs: number) {
+  private async answerLater(reply: DurableEvent<void>, delayMs: number, returnsIt = false) {
     await this.await(this.turn.sleep(delayMs));
     reply.resolve();
-    return reply;
+    return returnsIt ? reply : undefined;
   }
   private answer(reply: DurableEvent<void>) {
     reply.resolve();

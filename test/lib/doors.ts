@@ -83,7 +83,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   async: [
     "aborted-turn",
-    "add-barriers",
     "call-frame",
     "cancel-call",
     "collection-cursor",
@@ -204,6 +203,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "routes",
     "service-table",
     "set-aside",
+    "shared-objects",
     "sleeper-format",
     "sleepers",
     "sleeping-timers",
@@ -242,7 +242,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "group-census",
     "list-audit",
     "list-group",
-    "list-identity",
     "list-pages",
     "list-passes",
     "list-samples",

@@ -123,10 +123,10 @@ test("a mistake in the server's own call has no status, and shows nothing", asyn
 
 test("what a route passes on from its caller is the caller's mistake: a login, or a key", async () => {
   const carts = app({ version: 1 })
-    .keyed("orders/:key", Orders as new (key: string) => Orders, { wasUnnamed: true })
+    .keyed("orders/:key", Orders as new (key: string) => Orders)
     .http({ authenticate: () => undefined });
   const { node: keyed } = await started(carts, { name: "carts", http: anyPort });
-  const url = `http://127.0.0.1:${keyed.address.http!.port}/ann`;
+  const url = `http://127.0.0.1:${keyed.address.http!.port}/orders/ann`;
   const headers = { authorization: "Bearer expired" };
   assert.equal((await route(() => client<Orders>(url, { headers }).closed())).status, 401);
   await assertHidden(() => client<Orders>(url).closed(), "MK_UNAUTHENTICATED");

@@ -50,5 +50,5 @@ test("services for any number of keys are counted together", async () => {
     .keyed("faultyCounters/:key", FaultyCounter as new (key: string) => FaultyCounter, { wasUnnamed: true })
     .http({ exactPaths: false });
   const found = await handlersAfter("keyed", shop, [...numbers.map((n) => `${n}/add`), "ann/fail", "bob/none"]);
-  assert.deepEqual(found, { "*.add": many, "*.fail": 1, others: 1 });
+  assert.deepEqual(found, { "faultyCounters.add": many, "faultyCounters.fail": 1, others: 1 });
 });

@@ -405,7 +405,9 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
     const start = programs(t);
     const startPart = (index: number): Promise<Program> =>
       start(1, {
-        app: app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true }),
+        app: app({ version: 1 })
+          .keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true })
+          .http({ exactPaths: false }),
         part: `${index}/2`,
       });
     const old = [await startPart(0), await startPart(1)];
@@ -507,7 +509,9 @@ describe("The option `server`", () => {
     const edit = () =>
       sharedNode({
         ...usual,
-        app: app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true }),
+        app: app({ version: 1 })
+          .keyed("counters/:key", Counter as new (key: string) => Counter, { wasUnnamed: true })
+          .http({ exactPaths: false }),
       });
     const node = edit();
     t.after(node.stop);

@@ -48,7 +48,9 @@ const authenticate = ({ url }: { url: string }, asked: AskedMessage): Seen => ({
 const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({ authenticate, basePath: "/api", exactPaths: false });
-const carts = app({ version: 1 }).keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ authenticate });
+const carts = app({ version: 1 })
+  .keyed("carts/:customer", Cart, { wasUnnamed: true })
+  .http({ authenticate, exactPaths: false });
 
 const { node } = await started(shop, { name: "shop", http: anyPort });
 const { node: cartNode } = await started(carts, { name: "carts", http: anyPort });
@@ -194,7 +196,10 @@ test("with a service for each key, `authenticate` learns the key and the service
   ] as const) {
     const [status, ran] = await send(port, `/${path}/add`, "Host: shop\r\n");
     const [, { url, asked }, customer] = ran as unknown as ReturnType<Cart["add"]>;
-    assert.deepEqual([status, asked, customer], [200, { service, key, message: "add" }, key]);
+    assert.deepEqual(
+      [status, asked, customer],
+      [200, { service, key, kind: "carts", params: { customer: key }, message: "add" }, key],
+    );
     assert.equal(new URL(url).pathname, `/${path}/add`);
   }
   // To browsers and proxies these are no names.

@@ -222,9 +222,11 @@ test("a request is named by its route, and a caller cannot invent routes", async
 });
 
 test("a key is an attribute, and no part of a route or of the name of a span", async () => {
-  const keyed = app({ version: 1 }).keyed("counters/:key", Counter as new (key: string) => Counter, {
-    wasUnnamed: true,
-  });
+  const keyed = app({ version: 1 })
+    .keyed("counters/:key", Counter as new (key: string) => Counter, {
+      wasUnnamed: true,
+    })
+    .http({ exactPaths: false });
   const { node } = await started(keyed, { name: "by-key" });
   await node.client("counters")("ann@example.org").addLater(1);
   assert.equal(await routeOf(() => node.fetch(posted("/bob/add"))), "/{key}/add");
@@ -233,7 +235,7 @@ test("a key is an attribute, and no part of a route or of the name of a span", a
   const spans = exporter.getFinishedSpans().filter(({ attributes }) => attributes["maceken.node"] === "by-key");
   assert.deepEqual(
     new Set(spans.map(({ name, attributes }) => `${name} ${attributes["maceken.key"]}`)),
-    new Set(["*.addLater ann@example.org", "*.add bob", "unknown message undefined"]),
+    new Set(["counters.addLater ann@example.org", "counters.add bob", "unknown message undefined"]),
   );
 });
 

@@ -58,7 +58,7 @@ test("the answers of reads are in no file, and a repetition reads again", async 
   await using node = await start(shop);
   const { post, view, data } = node;
   await post("orgs/acme/open");
-  for (const service of ["till", "ann", "orgs/acme/items/1"]) {
+  for (const service of ["till", "tills/ann", "orgs/acme/items/1"]) {
     const send = (method: string) => post(`${service}/${method}`, [], { "idempotency-key": service + method });
     assert.deepEqual([await send("secret"), await send("refuse")], ["total is 0", 409]);
     const deferred = [send("later"), send("later")];
@@ -79,7 +79,7 @@ test("the answers of reads are in no file, and a repetition reads again", async 
 test("an argument that a page skips gets its default, in calls and live queries and in each part", async () => {
   await using node = await start(shop, { parts: 2 });
   for (const name of ["till", "ann", "bob", "cy", "di"]) {
-    const till = (node.page as any)[name];
+    const till = name === "till" ? node.page.till : node.page.tills(name);
     assert.deepEqual([await till.place(undefined, "tea"), await till.place(null, "tea")], ["1 tea", "null tea"]);
     const queries = [till.quote.live(undefined, "tea"), till.quote.live(null, "tea")];
     const answers: unknown[] = [];

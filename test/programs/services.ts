@@ -760,6 +760,7 @@ export function shopOf(version: number, program: Program) {
     .keyed("orgs/:org/cells/:id", Cell, { sleep, history, needsOwner: false })
     .keyed("meters/:id", Meter, { sleep })
     .keyed("hubs/:key", Hub, { wasUnnamed: true, sleep: option(sleep) })
+    .http({ exactPaths: false })
     .outside({ ...effects, work });
 }
 

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { app, type Deferred, type Messages, Service } from "#maceken/index.js";
+import { app, type DurableEvent, type Messages, Service } from "#maceken/index.js";
 import { enoughMemory, type KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { type BacklogReport, mergeBacklogs } from "#maceken/observe/state/backlog.js";
 import { appOf, FaultyCounter, Relay } from "../lib/services.ts";
@@ -16,7 +16,7 @@ import { org, range, seat, Tenants } from "./tenants.ts";
 class Printer extends Service {
   static readonly messages: Messages<Printer> = { print: true, printLater: true, go: true };
   jobs = 0;
-  signal: Deferred<void> | undefined;
+  signal: DurableEvent<void> | undefined;
   print(length: number) {
     this.jobs++;
     return "x".repeat(length);

@@ -75,6 +75,7 @@ class Shop extends Service {
 const cartsOf = (version: number, options: { sleep?: boolean } = {}) =>
   app({ version })
     .keyed("carts/:key", Cart as new (key: string) => Cart, { wasUnnamed: true, ...options })
+    .http({ exactPaths: false })
     .service("list", () => new Store())
     .outside(effects);
 const carts = cartsOf(1);

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { app, type DurableEvent, Service, type Messages } from "#maceken/index.js";
+import { app, Service, type Messages } from "#maceken/index.js";
 import { callerOf } from "#maceken/node/http/user.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
@@ -21,7 +21,6 @@ class Desk extends Service<{}, User> {
     enter: { guard: (desk) => desk.isOpen, otherwise: "defer" },
     add: true,
     addLater: true,
-    addDeferred: true,
     read: { readOnly: true },
     write: { readOnly: true },
     await: { readOnly: true },
@@ -50,12 +49,6 @@ class Desk extends Service<{}, User> {
     this.seen.push(value);
     await this.turn.sleep(1);
     return value;
-  }
-  addDeferred(value: unknown): unknown {
-    this.seen.push(value);
-    const answer: DurableEvent<unknown> = this.turn.event<unknown>();
-    answer.resolve(value);
-    return answer;
   }
   read(): number {
     return this.seen.length;
@@ -119,12 +112,10 @@ test("an answer that its caller cannot take undoes the request's first turn, and
   const node = new TestWorld().node("a", desk);
   const accepts = (value: unknown): MaceKenError | undefined =>
     value === "no" ? new MaceKenError("MK_HTTP_NOT_ACCEPTABLE", "not this") : undefined;
-  for (const method of ["add", "addDeferred"]) {
-    const before = node.value("desk.read");
-    assert.equal(codeOf(node.call(`desk.${method}`, ["no"], { accepts, key: method })), "MK_HTTP_NOT_ACCEPTABLE");
-    assert.equal(node.value("desk.read"), before);
-    assert.deepEqual(node.call(`desk.${method}`, ["yes"], { accepts, key: method }), { ok: true, value: "yes" });
-  }
+  const before = node.value("desk.read");
+  assert.equal(codeOf(node.call("desk.add", ["no"], { accepts, key: "k" })), "MK_HTTP_NOT_ACCEPTABLE");
+  assert.equal(node.value("desk.read"), before);
+  assert.deepEqual(node.call("desk.add", ["yes"], { accepts, key: "k" }), { ok: true, value: "yes" });
   assert.deepEqual(node.call("desk.addLater", ["no"], { accepts }), { ok: true, value: "no" }, "it is too late");
 });
 

@@ -18,7 +18,8 @@ import { printView } from "../../observe/format/print-view.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";
 import { defaultBounds, viewOf } from "../../observe/format/view.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
-import { DeferredState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
+import { waitingOriginOf } from "../../turn/work/open-answers.ts";
+import { DeferredState, EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { whoWaitsFor } from "../../turn/contract/who-waits.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 
@@ -89,10 +90,11 @@ function labelOf({ step: { kind, key } }: ChildValue): string {
  * reader.
  */
 function ownText(value: unknown): string | undefined {
-  if (value instanceof DeferredState) {
-    const { origin, settled } = value;
+  const origin = value instanceof DeferredState ? value.origin : value instanceof EventState ? value.forward : null;
+  if (origin !== null) {
+    const isOwed = waitingOriginOf(value as object) !== undefined;
     const caller = origin.kind === "node" ? origin.node : origin.kind === "local" ? "itself" : "a client";
-    return `the answer ${settled ? "given" : "owed"} to ${caller}`;
+    return `the answer ${isOwed ? "owed" : "given"} to ${caller}`;
   }
   if (value instanceof TimerState) return `the timer for ${value.method}`;
   if (value instanceof ReplyState) return `the reply of ${formatTarget(value.what)}`;

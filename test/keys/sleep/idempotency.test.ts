@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { touch } from "#maceken/heap/changes/barrier.js";
-import { app, type Deferred, type MaceKenError, type Messages, Rejection, Service } from "#maceken/index.js";
+import { app, type DurableEvent, type MaceKenError, type Messages, Rejection, Service } from "#maceken/index.js";
 import { countIdempotencyKeys, IdempotencyShare } from "#maceken/turn/sorted/idempotency-counts.js";
 import { pathOf } from "../../log/sorted-harness.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "../../lib/kernel-on-files.ts";
@@ -25,7 +25,7 @@ class Till extends Service {
   };
   runs = 0;
   kept = "";
-  signal: Deferred<void> | undefined;
+  signal: DurableEvent<void> | undefined;
   add(_note?: string) {
     return ++this.runs;
   }
@@ -376,10 +376,10 @@ describe("erasure", () => {
 
   test("a key without a kind that has more answers than one turn erases, also in files of their own", () => {
     const limits = { keyMemoryBytes: 400 * 512, answerMemoryBytes: 500 };
-    const node = new KernelOnFiles(
-      app({ version: 1 }).keyed(() => new Till()),
-      { limits, audit: "off" },
-    );
+    const node = new KernelOnFiles(app({ version: 1 }).keyed("tills/:key", Till, { wasUnnamed: true }), {
+      limits,
+      audit: "off",
+    });
     node.call("ann.echo", ["x".repeat(1_000)], { key: "long" });
     addAll(node, 1_400, "key", "ann");
     node.call("ann.leave");

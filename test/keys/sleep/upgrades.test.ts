@@ -195,7 +195,7 @@ describe("Classes and kinds", () => {
     ["all keys are gone", /MK_APP_INVALID/, "", declaring(`.service("idle", () => new Idle())`)],
   ]);
 
-  it("keys without a kind keep their names and their factory", () => {
+  it("keys without a kind keep their names ", () => {
     const shop = new VersionedNode(declaring(unnamed, 1), true);
     shop.node.call("ann.make");
     assert.equal(shop.state.keyed!.size, 0);
@@ -206,7 +206,7 @@ describe("Classes and kinds", () => {
     assert.match(shop.deploy(declaring(`.keyed("orders/:id", Order)`))!.message, /keys without a kind, such as ann/);
     const named = { ...declaring(`.keyed("orders/:id", Order, { wasUnnamed: true })`), order: logsFrom };
     assert.equal(shop.deploy(named), undefined);
-    assert.deepEqual(shop.node.call("ann.show"), { id: "x", log: [1] });
+    assert.deepEqual(shop.node.call("ann.show"), { id: "ann", log: [1] });
   });
 });
 
