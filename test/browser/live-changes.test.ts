@@ -40,16 +40,16 @@ class Chat extends Service {
   }
 }
 
-const chats = app({ version: 1 }).keyed("chats/:key", Chat, { wasUnnamed: true });
+const chats = app({ version: 1 }).keyed("chats/:key", Chat as new (key: string) => Chat, { wasUnnamed: true });
 
 test("changes of one key do not run the queries of others", async (t) => {
   const { node, url } = await run(chats);
   const beginMs = performance.now();
-  await node.client("idle").add("hello");
+  await node.client("chats")("idle").add("hello");
   await hears(await events(t, `${url}/idle/view`), "hello");
   const busy = await events(t, `${url}/busy/view`);
   for (let count = 1; count <= 20; count++) {
-    await node.client("busy").add("a");
+    await node.client("chats")("busy").add("a");
     await hears(busy, `"draft":"${"a".repeat(count)}"`);
   }
   const refreshes = Math.floor((performance.now() - beginMs) / 10_000);
@@ -68,16 +68,16 @@ test("a token costs a page at most 100 bytes, also after a new request; curl get
     node.middleware(request, response);
   });
   const api = browserClient<typeof chats>(counted);
-  const page = listened(t, api["ann"]!.view.live());
+  const page = listened(t, api.chats("ann").view.live());
   const curl = await events(t, `${url}/ann/view`);
-  await shows(page, await node.client("ann").view());
+  await shows(page, await node.client("chats")("ann").view());
   for (const [index, token] of ["tea ", '"\\\n', "\ud83c", "\udf75", "jäm ", "egg "].entries()) {
-    if (index === 4) await shows(listened(t, api["ann"]!.banner.live()), outside.banner);
+    if (index === 4) await shows(listened(t, api.chats("ann").banner.live()), outside.banner);
     // The program may change the value that it got.
     page.now().value!.history.pop();
     sent = "";
-    await node.client("ann").add(token);
-    const whole = await node.client("ann").view();
+    await node.client("chats")("ann").add(token);
+    const whole = await node.client("chats")("ann").view();
     await shows(page, whole);
     await hears(curl, `data: ${JSON.stringify(whole)}\n\n`);
     const event = sent.match(/^data: .*,200,.*\n\n/m)![0];
@@ -87,8 +87,8 @@ test("a token costs a page at most 100 bytes, also after a new request; curl get
 
 test("answers that read the clock or a module's variable are refreshed although their key does not change", async (t) => {
   const { node, url } = await run(chats);
-  await node.client("cy").add("tea");
-  const api = browserClient<typeof chats>(url)["cy"]!;
+  await node.client("chats")("cy").add("tea");
+  const api = browserClient<typeof chats>(url).chats("cy");
   const [banner, time] = [listened(t, api.banner.live()), listened(t, api.time.live())];
   await shows(banner, outside.banner);
   await until("the time", () => time.now().isFresh);

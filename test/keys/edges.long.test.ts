@@ -73,12 +73,12 @@ test("while parts differ in their kinds, a name that is a key to one and a path 
   await newer.client("orgs")(orgIn(1)).signUp();
   await assert.rejects(
     older
-      .client("orgs")(`orgs.--${orgIn(1)}`)
+      .client("plain")(`orgs.--${orgIn(1)}`)
       .leave(),
     refusal,
   );
   await assert.rejects(newer.client("orgs")(orgIn(0)).signUp(), refusal);
-  await older.client("orgs")(orgIn(1)).signUp();
+  await older.client("plain")(orgIn(1)).signUp();
 });
 
 const shelves = `import { app, list, Service, type Messages } from "maceken";

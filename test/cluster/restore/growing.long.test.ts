@@ -77,7 +77,7 @@ test("named services, sessions of clients and peers go on", async (t) => {
     assert.equal(await inSession(grown, key, at + 1), at === 0 ? "MK_KEY_REUSED" : 10, key);
   await until("the peer has noticed", () => add("nobody").catch(() => false));
   for (const key of services) assert.equal(await add(key), key === "bob" ? 12 : 11);
-  assert.deepEqual((await grown.client("total").look()).hooks, [1, 0]);
+  assert.deepEqual((await (grown as any).client("total").look()).hooks, [1, 0]);
 });
 
 test("the parts of a backup that is made under load fit together", async (t) => {
@@ -130,14 +130,16 @@ test("old messages that wait in a part run before new ones of the same sender fr
   await (await site.start("data", { parts: 2 })).stop();
   const alone = await site.start("data", { part: "0/2" });
   const count = 20_000;
-  await alone.client(from).flood(to, count);
+  await alone.client("accounts")(from).flood(to, count);
   await alone.stop();
   await site.json("restore", "data", "new", "--parts", "4");
   const sender = await site.start("new", { part: "2/4" });
-  await sender.client(from).flood(to, count + 10);
+  await sender
+    .client("accounts")(from)
+    .flood(to, count + 10);
   const receiver = await site.start("new", { part: `${partOf(to, 4)}/4` });
-  await until("all messages", async () => (await receiver.client(to).look()).taken[from] === count + 10);
-  assert.deepEqual((await receiver.client(to).look()).journal, []);
+  await until("all messages", async () => (await receiver.client("accounts")(to).look()).taken[from] === count + 10);
+  assert.deepEqual((await receiver.client("accounts")(to).look()).journal, []);
 });
 
 test("all parts share an archive, and are restored from it to one time", async (t) => {
@@ -254,7 +256,7 @@ test("a restore into a database that is interrupted does not start, and can be r
   const log = `${server.url}?copies=1`;
   const addToAll = async (place: string, parts: number): Promise<number[]> => {
     await using node = await site.start(place, { parts });
-    return [...new Set(await Promise.all(keys.map((key) => node.client(key).add(1))))];
+    return [...new Set(await Promise.all(keys.map((key) => node.client("accounts")(key).add(1))))];
   };
   await addToAll(log, 2);
   await site.json("backup", "accounts", "--log", log, "backup");

@@ -376,10 +376,13 @@ describe("erasure", () => {
 
   test("a key without a kind that has more answers than one turn erases, also in files of their own", () => {
     const limits = { keyMemoryBytes: 400 * 512, answerMemoryBytes: 500 };
-    const node = new KernelOnFiles(app({ version: 1 }).keyed("tills/:key", Till, { wasUnnamed: true }), {
-      limits,
-      audit: "off",
-    });
+    const node = new KernelOnFiles(
+      app({ version: 1 }).keyed("tills/:key", Till as new (key: string) => Till, { wasUnnamed: true }),
+      {
+        limits,
+        audit: "off",
+      },
+    );
     node.call("ann.echo", ["x".repeat(1_000)], { key: "long" });
     addAll(node, 1_400, "key", "ann");
     node.call("ann.leave");
