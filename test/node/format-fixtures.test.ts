@@ -130,6 +130,8 @@ for (const release of releases()) {
         ["onEffect", [], "outside never"],
         // Awaited.
         ["", noContext, "outside never"],
+        // Up to 0.9.0, `slow` has returned a deferred reply.
+        ...(release.isBefore("0.10.0") ? [] : [["", null, "an event"]]),
         ["", noContext, "outside never"],
         ["", noContext, "outside never"],
         ["", noContext, "peer/shelf.put"],
