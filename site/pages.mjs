@@ -13,7 +13,7 @@ const sections = {
   Guide: ["docs/guide/"],
   Recipes: ["docs/recipes/"],
   Operate: [
-    ...["running", "deploying", "upgrades", "older-programs"],
+    ...["running", "deploying", "upgrades"],
     ...["data", "overload", "replicated-log", "parts", "histories", "troubleshooting"],
   ].map((page) => `docs/guide/${page}.md`),
   Reference: ["docs/reference/", "docs/settings.md"],

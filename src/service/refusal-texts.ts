@@ -1,7 +1,7 @@
 /**
  * Makes and reads the texts by which a caller recognises the refusal of its own message, and so may send it again
  * (turn/work/resending.ts). Released callers parse them, so they are part of the protocol. Never reword a text up to the
- * character after the name of the message. docs/internals/releases.md lists them.
+ * character after the name of the message. docs/internals/mismatches.md lists them.
  */
 import type { ErrorCode } from "../base/error-codes.ts";
 import { MaceKenError } from "../base/error.ts";
