@@ -1,7 +1,7 @@
 /**
- * Finds an await of a stored frame in the new code by its key, as all releases before 0.6.0 do: the expression and the
- * blocks around it are the same, or only the arguments of its call differ. Equal awaits match by their rank. A call
- * continues there if the comparison of the flows (function-edit.ts) is not possible, or not conclusive.
+ * Finds an await of a stored frame in the new code by its key: the expression and the blocks around it are the same, or
+ * only the arguments of its call differ. Equal awaits match by their rank. A call continues there if the comparison of
+ * the flows (function-edit.ts) is not possible, or not conclusive.
  *
  * The compiler describes each await by two tuples (base/frame-class.ts). A *site* is `[at, key, text, ...fields]`,
  * where `at` is the resume point and `key` a hash of the expression and its blocks. A *call* is `[at, number, callHash,

@@ -16,7 +16,7 @@ type SliceIdentities = Readonly<Record<Slice, SliceIdentity>>;
 
 /** `StoredList.stamp` has this as JSON. */
 interface StoredStamp extends SliceIdentities {
-  /** An earlier release changes the list's source without its stamp, which then no longer counts. */
+  /** An earlier release may have changed the list's source without its stamp, which then no longer counts. */
   readonly source: string;
   readonly isUnique: boolean;
   /** The hash of the program that ran last. Absent if 0.6.0 ran last, which counts as a change. Without a stamp, only this is stored. */

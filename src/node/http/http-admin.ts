@@ -71,7 +71,7 @@ export class AdminPages {
    */
   mounted(exchange: HttpExchange, pass?: () => void): void {
     const page = lastSegment(pathOf(exchange.url));
-    // Older programs may have a route of that name beside the dashboard. Our clients always say which node they mean.
+    // A program may have a route of that name beside the dashboard. Our clients always say which node they mean.
     const isHistory =
       page === "/history" && exchange.method === "POST" && (pass === undefined || /\?(node=|own$)/.test(exchange.url));
     if (this.#isPage(page) || isHistory) return this.handle(exchange, "mounted");

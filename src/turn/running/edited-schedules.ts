@@ -32,7 +32,7 @@ export function continueSchedule(old: TimerState, planned: Planned, now: number)
   return isOtherDate(edit, partner) ? { dueAt: planned.dueAt } : moveFirings(edit, partner);
 }
 
-/** Undefined unless the timer still waits for it. Releases up to 0.6.0 fire a timer without removing the field. */
+/** Undefined unless the timer still waits for it. In data that 0.6.0 or earlier has run on, the field may outlast its firing. */
 export function firstFiringOf({ first, dueAt }: TimerState): FirstFiring | undefined {
   return first?.dueAt === dueAt ? first : undefined;
 }

@@ -24,7 +24,7 @@ type Table<T> = Readonly<Record<string, T>>;
 
 /**
  * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", under
- * "kinds CLASS", and under "defaults", and under "histories" if the app has these. So a start writes only the entries that have changed.
+ * "kinds CLASS", under "defaults", and under "histories" if the app has these. So a start writes only the entries that have changed.
  */
 type Outline = ReadonlyMap<string, string>;
 
