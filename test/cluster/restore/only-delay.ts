@@ -52,11 +52,11 @@ class KeyedDesk extends Desk {
 }
 
 export const keyedDesks = app({ version: 1 })
-  .keyed("keyedDesks/:key", KeyedDesk as new (key: string) => KeyedDesk, { wasUnnamed: true })
+  .keyed("accounts/:key", KeyedDesk as new (key: string) => KeyedDesk, { wasUnnamed: true })
   .http({ exactPaths: false }) as unknown as ReturnType<typeof accountsApp>;
 
 export const sleepingDesks = app({ version: 1 })
-  .keyed("keyedDesks/:key", KeyedDesk as new (key: string) => KeyedDesk, { wasUnnamed: true, sleep: true })
+  .keyed("accounts/:key", KeyedDesk as new (key: string) => KeyedDesk, { wasUnnamed: true, sleep: true })
   .http({ exactPaths: false }) as unknown as typeof keyedDesks;
 
 type Look = ReturnType<Desk["look"]>;
