@@ -95,7 +95,10 @@ function kindOf({ flags }: ts.Symbol): PublicName["kind"] {
 
 function membersOf(symbol: ts.Symbol, checker: ts.TypeChecker): PublicMember[] {
   if (!(symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface))) return [];
-  const own = [...(symbol.members?.values() ?? []), ...(symbol.exports?.values() ?? [])];
+  // A deprecated member is only tolerated, so the reference does not offer it.
+  const own = [...(symbol.members?.values() ?? []), ...(symbol.exports?.values() ?? [])].filter(
+    (member) => !member.getJsDocTags(checker).some(({ name }) => name === "deprecated"),
+  );
   // The options of a node are inherited from the rows of a table.
   const rows = checker
     .getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol))

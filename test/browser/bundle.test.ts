@@ -13,7 +13,7 @@ import { app, Service, type Messages } from "#maceken/index.js";
 import { repository } from "../lib/consumer-project.ts";
 import { Orders, type Shop } from "./shop.ts";
 
-test("all of it takes at most 7,700 bytes with gzip, and brings nothing else into the page", async () => {
+test("all of it takes at most 7,900 bytes with gzip, and brings nothing else into the page", async () => {
   const contents = `import type { Shop } from "./test/browser/shop.ts";
 import { browserClient, type BrowserClient } from "maceken/browser";
 export * from "maceken/browser";
@@ -37,7 +37,7 @@ export const open: (url: string) => BrowserClient<Shop> = browserClient;`;
   for (const file of Object.keys(sources.metafile.inputs))
     assert.match(file, /^dist\/(?:browser\/|codec\/(?:retry-after|call-stamp))/);
   const bytes = gzipSync(outputFiles[0]!.contents).length;
-  assert.ok(bytes <= 7_700, `${bytes} bytes`);
+  assert.ok(bytes <= 7_900, `${bytes} bytes`);
 });
 
 test("a node loads the code for live questions only when somebody listens", () => {

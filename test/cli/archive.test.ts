@@ -50,9 +50,7 @@ test("any turn comes back after the data are lost, and what peers notice is said
   assert.match(dry.stdout, /^ {2}depot: .*; messages after that turn: 4 sent, 0 received$/m);
   assert.ok(!existsSync(join(folder.path, "new")));
   const restored = JSON.parse((await folder.ask("restore", "kept", "new", "--at", at, "--json")).stdout);
-  assert.deepEqual(restored.peers, [
-    { name: "depot", calls: 0, keepsCalls: true, messages: 2, since: { sent: 4, received: 0 } },
-  ]);
+  assert.deepEqual(restored.peers, [{ name: "depot", calls: 0, messages: 2, since: { sent: 4, received: 0 } }]);
   assert.equal((await folder.ask("inspect", "new", "talker.told")).stdout, "2\n");
   const last = await folder.ask("restore", "kept", "last", "--at", new Date().toISOString());
   assert.equal(last.code, 0, last.stderr);

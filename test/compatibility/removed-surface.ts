@@ -5,7 +5,7 @@ export const removedOnPurpose: readonly RegExp[] = [
   /^maceken frames\b(?!.*--json: )/,
   /^maceken \w+ --(?:cores|drain-frames|take-back|without-ken)$/,
   /^maceken openapi --key$/,
-  /^MK_CORE_FAILED$/,
+  /^MK_(?:CORE_FAILED|PEER_TOO_OLD)$/,
   /: (?:AndErased|LaterNodeOption|OptionsParameter|OrEarlier|OrErased|Widened)$/,
   /: (?:AppOptions\.fair|Deferred|EarlierHttpOptions|OpenApiOptions\.exampleKey)\b/,
   /\.(?:cores|deferReply|drainFrames|spacingMs|takeBack)$/,

@@ -338,7 +338,7 @@ test("F12: a backup has the messages that wait for peers, in memory or on disk; 
   refused(await folder.run("restore", "harmed", "new"), "MK_LOG_DAMAGED");
   const restored = await folder.run("restore", "backup", "new", "--json");
   sound(restored);
-  assert.deepEqual(json(restored).peers, [{ name: "b", calls: 0, keepsCalls: true, messages: 300 }]);
+  assert.deepEqual(json(restored).peers, [{ name: "b", calls: 0, messages: 300 }]);
   const again = folder.start(run("new"));
   await again.url();
   const letters = async (): Promise<number> => json(await folder.run("dead", "ls", "new", "--json")).length;

@@ -173,7 +173,7 @@ test("F30: gaps, acknowledgements of what was never sent, and a node's own frame
       frames_.push(bytes.slice(at + 4, at + 4 + view.getUint32(at, true)));
     return frames_;
   });
-  assert.equal(own.length, 5, "a greeting, the word that unknown frames are skipped, and three messages");
+  assert.equal(own.length, 6, "a greeting, two frames about skipping unknown frames, and three messages");
   open();
   assert.ok(closes(frames(...own)));
   assert.deepEqual(a.service<Talker>("talker").look(), { told: 3, heard: [], answers: [] });

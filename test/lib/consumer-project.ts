@@ -128,7 +128,6 @@ export function installedProject(
     "@oxc-transform",
     "@peculiar",
     "@standard-schema",
-    "asn1js",
     "croner",
     "sorted-btree",
     "magic-string",

@@ -132,7 +132,7 @@ function inHandler(body: string): string {
 ${body}
   }
 }
-export const example = app({ version: 1 }).keyed("examples/:key", Example, { wasUnnamed: true });
+export const example = app({ version: 1 }).keyed("examples/:key", Example as new (key: string) => Example, { wasUnnamed: true });
 export const passes = "1 d";`;
 }
 
