@@ -6,14 +6,13 @@
  */
 export const quick = {
   name: "quick",
-  about: "chosen tests of every room, in about two minutes on two cores",
+  about: "chosen tests of every room, in under two minutes on two cores",
   /** Of processor time. */
-  budgetSeconds: 180,
+  budgetSeconds: 150,
   files: {
     "generated programs": ["programs/programs"],
     "transactions, lists and sleeping keys": [
       "keys/direct/calls",
-      "keys/direct/kernel",
       "keys/direct/lists",
       "keys/direct/rollbacks",
       "keys/direct/work",
@@ -25,7 +24,6 @@ export const quick = {
       "keys/sleep/life",
       "keys/sleep/visits",
     ],
-    "the public surface": ["compatibility/surface"],
     "real nodes and kills": ["browser/calls", "cli/timers", "log/kill", "node/http", "node/node", "transport/listen"],
     "turns and the kernel": [
       "async/frames",

@@ -121,7 +121,7 @@ export function everySingleLogged(going: Going, oneIn = 1): void {
   exploreAll("one crash, turn log", logged(going.suite.scenarios), { strikes: 1, window: 0, oneIn }, going);
 }
 
-/** A sample of the single crashes can miss a rare kind of boundary, such as the rename of the manifest. This part has each kind. */
+/** A sample of the single crashes can miss a rare kind of boundary. This part has each kind. */
 function everyKindLogged(going: Going): void {
   const part = "each kind of boundary";
   let trials: Trial[] = [];

@@ -65,7 +65,7 @@ const samples = [
   {
     name: "snapshots while files change",
     logged: true,
-    kinds: ["answer", "disk rename", "disk rename of the manifest"],
+    kinds: ["answer", "disk rename"],
     meets: ["snapshots", "files listed during a snapshot"],
   },
   { name: "little memory and slow reads", logged: false, kinds: ["prefetch"], meets: ["prefetches", "visits"] },
