@@ -40,14 +40,14 @@ class Chat extends Service {
   }
 }
 
-const chats = app({ version: 1 }).keyed("chats/:key", Chat as new (key: string) => Chat, { wasUnnamed: true });
+const chats = app({ version: 1 }).keyed("chats/:key", Chat as new (key: string) => Chat);
 
 test("changes of one key do not run the queries of others", async (t) => {
   const { node, url } = await run(chats);
   const beginMs = performance.now();
   await node.client("chats")("idle").add("hello");
-  await hears(await events(t, `${url}/idle/view`), "hello");
-  const busy = await events(t, `${url}/busy/view`);
+  await hears(await events(t, `${url}/chats/idle/view`), "hello");
+  const busy = await events(t, `${url}/chats/busy/view`);
   for (let count = 1; count <= 20; count++) {
     await node.client("chats")("busy").add("a");
     await hears(busy, `"draft":"${"a".repeat(count)}"`);
@@ -69,7 +69,7 @@ test("a token costs a page at most 100 bytes, also after a new request; curl get
   });
   const api = browserClient<typeof chats>(counted);
   const page = listened(t, api.chats("ann").view.live());
-  const curl = await events(t, `${url}/ann/view`);
+  const curl = await events(t, `${url}/chats/ann/view`);
   await shows(page, await node.client("chats")("ann").view());
   for (const [index, token] of ["tea ", '"\\\n', "\ud83c", "\udf75", "jäm ", "egg "].entries()) {
     if (index === 4) await shows(listened(t, api.chats("ann").banner.live()), outside.banner);

@@ -25,9 +25,7 @@ class Product extends Service {
   }
 }
 
-const products = app({ version: 1 })
-  .keyed("products/:key", Product as new (key: string) => Product, { wasUnnamed: true })
-  .http({ exactPaths: false });
+const products = app({ version: 1 }).keyed("products/:key", Product as new (key: string) => Product);
 
 /** Returns a truthy value if it has dealt with the request. */
 type Rule = (request: IncomingMessage, response: ServerResponse) => unknown;
@@ -100,9 +98,9 @@ test("a path that fails, hangs or is answered by something else stops no other q
   const { node, proxy, left } = await open(t);
   const hanging: (() => void)[] = [];
   proxy.rule = (request, response) => {
-    if (request.url!.startsWith("/fails/")) return response.writeHead(502).end();
-    if (request.url!.startsWith("/foreign/")) return response.end('"a route of the framework"');
-    return request.url!.startsWith("/hangs/") && hanging.push(() => node.middleware(request, response));
+    if (request.url!.startsWith("/products/fails/")) return response.writeHead(502).end();
+    if (request.url!.startsWith("/products/foreign/")) return response.end('"a route of the framework"');
+    return request.url!.startsWith("/products/hangs/") && hanging.push(() => node.middleware(request, response));
   };
   const [fails, foreign, hangs, healthy] = [left("fails"), left("foreign"), left("hangs"), left("healthy")];
   await node.client("products")("healthy").stock();
@@ -119,7 +117,7 @@ test("tickets are renewed while the stream is open, and a guard that refuses one
   const { node, proxy, left, count } = await open(t);
   const [clock, kept, guarded] = [left("clock"), left("kept"), left("guarded")];
   await shows(guarded, 0);
-  proxy.rule = (request, response) => request.url!.startsWith("/guarded/") && response.writeHead(403).end();
+  proxy.rule = (request, response) => request.url!.startsWith("/products/guarded/") && response.writeHead(403).end();
   const realNow = Date.now;
   let steps = 0;
   t.mock.method(Date, "now", () => realNow() + steps * 9_000);
@@ -130,7 +128,7 @@ test("tickets are renewed while the stream is open, and a guard that refuses one
   }
   await shows(guarded, "MK_UNAUTHENTICATED");
   await shows(kept, await node.client("products")("kept").stock());
-  assert.equal(count("GET /kept/left"), 2);
+  assert.equal(count("GET /products/kept/left"), 2);
 });
 
 test("a proxy's 404 is an outage for loops and calls, and a framework's 404 for an unknown message is final", async (t) => {
@@ -149,7 +147,7 @@ test("a proxy's 404 is an outage for loops and calls, and a framework's 404 for 
   await hasOutage(live, 404);
   assert.deepEqual([live.now().value, live.now().error], [0, undefined]);
   const call = api.products("tea").stock();
-  await until("the call is repeated", () => count("POST /tea/stock") >= 3);
+  await until("the call is repeated", () => count("POST /products/tea/stock") >= 3);
   proxy.rule = () => false;
   assert.deepEqual([await call, (await next).value, await node.client("products")("tea").left()], [1, 1, 1]);
 
@@ -164,7 +162,7 @@ test("a call with `keep` stays stored while a proxy answers 404", async (t) => {
   const { api, proxy, count } = await open(t, { keep: "ann" });
   proxy.rule = (_, response) => response.writeHead(404).end();
   const call = api.products("tea").stock();
-  await until("the call is repeated", () => count("POST /tea/stock") >= 3);
+  await until("the call is repeated", () => count("POST /products/tea/stock") >= 3);
   assert.equal(Object.keys(localStorage).length, 1);
   proxy.rule = () => false;
   assert.equal(await call, 1);
@@ -182,7 +180,7 @@ test("long arguments travel in a body, or in the URL if the POST is refused, and
     await shows(size, 25_001);
   });
   proxy.rule = (request, response) =>
-    request.method === "POST" && request.url === "/tea/size" && response.writeHead(403).end();
+    request.method === "POST" && request.url === "/products/tea/size" && response.writeHead(403).end();
   await shows(listened(t, tea.size.live("x".repeat(10_000))), 10_001);
   await shows(listened(t, tea.size.live("x".repeat(20_000))), "MK_UNAUTHENTICATED");
 });

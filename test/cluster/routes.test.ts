@@ -212,7 +212,7 @@ test("a start with other parts than the data have is refused, and so are options
     [{ data, parts: 2 }, "MK_DIRECTORY_FOREIGN", /other files/],
     [{ data: unused, parts: 3 }, "MK_USAGE", /not 3/],
     [{ data: unused, part: "2/2" }, "MK_USAGE", /is not a part/],
-    [{ data: unused, part: 1 }, "MK_USAGE", /is not a part/],
+    [{ data: unused, part: 1 }, "MK_USAGE", /`part` of the node must be a string/],
     [{ data: unused, parts: 2, part: "0/2" }, "MK_USAGE", /cannot be combined/],
     [{ data: unused, parts: 2, app: app({ version: 1 }) }, "MK_USAGE", /no keyed services/],
     [{ data: unused, parts: 2, peers: { "carts.1": null } }, "MK_USAGE", /name of a part/],

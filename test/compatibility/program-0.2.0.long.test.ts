@@ -134,7 +134,9 @@ test("`maceken check` and `maceken simulate` find the same as in the last releas
       }),
     );
     for (const each of before) {
-      for (const field of Object.keys(each)) assert.ok(field in now, `${command} --json: ${field}`);
+      // `cores` went with `--cores`, which had no effect.
+      for (const field of Object.keys(each).filter((name) => name !== "cores"))
+        assert.ok(field in now, `${command} --json: ${field}`);
       for (const field of ["end", "violation", "unreached", "neverRan"]) assert.deepEqual(now[field], each[field]);
     }
   }

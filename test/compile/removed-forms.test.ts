@@ -15,14 +15,14 @@ const compile = (member: string) =>
   });
 
 test("a module with `deferReply` is refused before it runs, with its line", () => {
-  for (const member of ["ask() { return this.turn.event(); }", "async ask() { await 1; this.turn.event(); }"])
+  for (const member of ["ask() { return this.turn.deferReply(); }", "async ask() { await 1; this.turn.deferReply(); }"])
     assert.throws(() => compile(member), { code: "MK_COMPILE_FAILED", message: /desk\.js:3.*this\.turn\.event\(\)/s });
 });
 
 test("a call of `deferReply` that the compiler cannot see fails its turn", async () => {
   const nameSuccessor = script(({ turn }: any) => {
     try {
-      return turn.event();
+      return turn.deferReply();
     } catch ({ code, remedy }: any) {
       return `${code}: ${remedy}`;
     }

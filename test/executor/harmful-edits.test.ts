@@ -20,7 +20,7 @@ function appOf(given: string | Version): ReturnType<typeof programVersion> {
   const { bank, before = "", version = 1, isKeyed = false } = typeof given === "string" ? { bank: given } : given;
   return programVersion(`const { volatile } = require("maceken"); ${before}
     class Bank extends Service { ${bank} }
-    exports.default = app({ version: ${version} })${isKeyed ? ".keyed(" : `.service("bank", `}() => new Bank())
+    exports.default = app({ version: ${version} })${isKeyed ? `.keyed("banks/:key", Bank, { wasUnnamed: true })` : `.service("bank", () => new Bank())`}
       .outside(typeof effects === "undefined" ? {} : effects);`);
 }
 

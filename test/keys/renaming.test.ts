@@ -115,8 +115,8 @@ test("`authenticate` sees the present path of a key, however the caller spells i
 test("an earlier path must be one that the kind can have had, and stays taken", async () => {
   const refuses = (declare: () => unknown, message: RegExp): void =>
     assert.throws(declare, { code: "MK_SERVICE_INVALID", message });
-  for (const was of ["orgs", 7, null, [""]])
-    refuses(() => appOf("teams", "members", { was: was as string }), /not a path/);
+  for (const was of ["orgs", [""]]) refuses(() => appOf("teams", "members", { was: was as string }), /not a path/);
+  for (const was of [7, null]) refuses(() => appOf("teams", "members", { was: was as never }), /must be a string/);
   refuses(() => appOf("teams", "members", { was: "orgs/:org/teams/:id" }), /keeps its owner/);
   refuses(() => appOf("teams", "members", {}, { was: "orgs/:org/members/:id" }), /keeps its owner/);
   refuses(() => appOf("teams", "members", {}, { was: "teams/:org/teams/:id" }), /belongs to teams/);

@@ -148,7 +148,7 @@ test("an address that is no text is refused with a remedy", async () => {
   ])
     await assert.rejects(startNode({ app: shop, name: "other", data, ...(given as object) }), {
       code: "MK_USAGE",
-      message: /is not HOST:PORT/,
+      message: /must be a string|is not HOST:PORT/,
     });
 });
 

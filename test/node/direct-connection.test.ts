@@ -52,7 +52,7 @@ describe("A direct connection between two processes of a node", () => {
     await line.pause(1);
     assert.deepEqual([line.isOpen, line.hasEnded("owner")], [false, false]);
     const owner = await connectDirectly(ours, by, at);
-    owner!.write('{"say":"read","http":{},"takenOver":[7]}\n');
+    owner!.write('{"say":"read","http":{},"takenOver":[7],"wantsReports":true}\n');
     while (!line.isOpen) await line.pause(5);
     assert.deepEqual([line.takenOver, notes], [[7], []]);
     owner!.write('{"say":"busy","why":"requests still wait"}\n');

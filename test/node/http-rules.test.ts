@@ -45,7 +45,7 @@ const rules: readonly Row[] = [
   ["3.1 in small letters it is another one", sent("").replace("POST", "post"), "501", "closed"],
   ["3.1 one that is known, for a message", `DELETE /s/m HTTP/1.1\r\n${host}\r\n`, "405", "open", /^allow: POST\r$/im],
   ["3 a target that is too long", `GET /${"x".repeat(40_000)} HTTP/1.1\r\n${host}\r\n`, "414", "closed"],
-  ["3.2 a name in another spelling", to("/%73/%6D"), "200", "open"],
+  ["3.2 a name in another spelling", to("/%73/%6D"), "404", "open"],
   ["3.2 a fragment", to("/s/m#x"), "400", "closed"],
   ["3.2 a backslash", to("/s\\m"), "400", "closed"],
   ["3.2 steps between folders", to("/x/../s/m"), "400", "closed"],

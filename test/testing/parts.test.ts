@@ -316,7 +316,7 @@ describe("only with parts", () => {
     // @ts-expect-error: no such node
     await assert.rejects(startSystem({ carts }, { parts: { cart: 2 } }), { message: /did you mean carts/ });
     // @ts-expect-error: it does not say of which node
-    await assert.rejects(startSystem({ carts }, { parts: 2 }), refused(/a number for each node/));
+    await assert.rejects(startSystem({ carts }, { parts: 2 }), refused(/`parts` of the system must be an object/));
     for (const count of [0, 3, 128])
       await assert.rejects(startSystem({ carts }, { parts: { carts: count } }), refused(/`parts.carts` is 1, 2, 4/));
     await assert.rejects(startSystem({ carts, "carts.1": shop }, options), refused(/name of a node, and of a part/));

@@ -106,7 +106,7 @@ test("answers that come later, and replies that are awaited later, belong to the
   await order("6").both();
   assert.deepEqual(await lines("orders/6"), [
     ...["message forward []", "call charge [1]", 'result charge "receipt-1"', 'answer forward "receipt-1"'],
-    ...["message defer []", 'timer settle ["[Deferred]"]', 'answer defer "late"'],
+    ...["message defer []", "wait event []", 'timer settle ["[Event]"]', 'result event "late"', 'answer defer "late"'],
     ...["message both []", "call charge [1]", "call charge [2]", 'result charge "receipt-1"'],
     ...['result charge "receipt-2"', "answer both"],
   ]);
