@@ -53,7 +53,7 @@ test("changes of one key do not run the queries of others", async (t) => {
     await hears(busy, `"draft":"${"a".repeat(count)}"`);
   }
   const refreshes = Math.floor((performance.now() - beginMs) / 10_000);
-  assert.ok(outside.runs.get("idle")! <= 1 + refreshes, `${outside.runs.get("idle")} runs`);
+  assert.ok(outside.runs.get("chats/idle")! <= 1 + refreshes, `${outside.runs.get("chats/idle")} runs`);
 });
 
 test("a token costs a page at most 100 bytes, also after a new request; curl gets whole answers", async (t) => {

@@ -234,6 +234,7 @@ test("a page reaches the keys `then` and `toJSON`, and its client is no promise"
   const { api, left } = await open(t);
   for (const key of ["then", "toJSON"]) await shows(left(key), await api.products(key).stock());
   assert.equal(await Promise.resolve(api), api);
-  assert.equal(await Promise.resolve(api.products("then")), api.products("then"));
+  const product = api.products("then");
+  assert.equal(await Promise.resolve(product), product);
   assert.equal(typeof JSON.stringify(api), "string");
 });

@@ -29,10 +29,13 @@ test("a message: service, method and arguments arrive, the bare value comes back
   assert.equal(answer.headers.get("content-type"), "application/json");
   assert.deepEqual(answer.body, { sum: 3 });
   // Depends on what else runs in this process.
-  const submitted = edge.submitted.map(({ context: _, backpressure: _hook, accepts, ...request }) => ({ ...request, accepts: typeof accepts }));
-assert.deepEqual(submitted, [
-{
-service: "bank",
+  const submitted = edge.submitted.map(({ context: _, backpressure: _hook, accepts, ...request }) => ({
+    ...request,
+    accepts: typeof accepts,
+  }));
+  assert.deepEqual(submitted, [
+    {
+      service: "bank",
       method: "add",
       args: [1, 2],
       via: "http",
@@ -42,7 +45,7 @@ service: "bank",
       stamp: undefined,
       session: undefined,
       caller: undefined,
-accepts: "function",
+      accepts: "function",
       mustRead: false,
       trace: undefined,
       effects: undefined,
