@@ -2,6 +2,7 @@
  * Every expectation in the kept sources of a release that the newest package does not meet. The kept files never change, so a line names an assertion
  * for good. It has to fail, and the rest of its test still runs. If anything else fails, the package has broken a promise: fix the package.
  */
+import type { Step } from "./upgrade-steps.ts";
 
 /** For each version, "FILE:LINE" of the assertions. A test whose error names no line of its file is "FILE:TITLE". */
 type Places = Readonly<Record<string, readonly string[]>>;
@@ -11,6 +12,59 @@ type Reason = "a wrong result was corrected" | "two releases conflict";
 
 export const inFile = (file: string, ...places: (number | string)[]): string[] =>
   places.map((place) => `test/${file}.test.ts:${place}`);
+
+const inTypes = (file: string, ...lines: (number | string)[]): string[] =>
+  lines.map((line) => `test/types/${file}.ts:${line}`);
+
+/** Tests of what an upgrade step has removed. No template, example or document belongs here. Empty the list when a release is kept. */
+export const removedSubjects: readonly {
+  step: Step;
+  why: string;
+  at?: Places;
+  /** What cannot fail as an assertion, and is blanked: "FILE:LINE", "FILE:FIRST-LAST", or a whole test file. */
+  cut?: Places;
+}[] = [
+  {
+    step: "1. defaults",
+    why: "an app with an older value, or with none, behaves as it did before 0.9.0",
+    at: {
+      "0.9.0": [
+        ...inFile("check/restored-backup", 35),
+        ...inFile("keys/direct/worlds", 147),
+        ...inFile("node/token-variables", 58, 59),
+        ...inFile("service/defaults/crypto", 79),
+      ],
+    },
+    cut: {
+      "0.9.0": [
+        ...inFile("cli/run-parts", 38),
+        ...inFile("cli/spare-following", "131-136"),
+        "test/service/defaults/simulated.test.ts",
+      ],
+    },
+  },
+  {
+    step: "4. options and spellings",
+    why: "types that let code read options as the narrower types of earlier releases, or pass its own settings among them",
+    cut: {
+      "0.9.0": [
+        ...inTypes("generic-uses", "94-95", 109),
+        ...inTypes("option-readers", "26-35", "59-88", "102-139"),
+        ...inTypes("wrappers", "51-53", 69, "74-75", "77-88", "90-98", "106-108", "119-120"),
+      ],
+    },
+  },
+  {
+    step: "4. options and spellings",
+    why: "each part has its own `spacingMs`, whereas the parts share a rate",
+    at: { "0.9.0": inFile("effects/rates-in-parts", 132) },
+  },
+  {
+    step: "7. output",
+    why: "`keepsCalls` of `maceken restore --json`",
+    at: { "0.9.0": inFile("cli/archive", 53) },
+  },
+];
 
 /** Public behaviour that has changed. */
 export const changedExpectations: readonly { reason: Reason; why: string; at: Places }[] = [];

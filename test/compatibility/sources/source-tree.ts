@@ -1,5 +1,5 @@
 /**
- * The kept sources of a release (test/fixtures/make-sources.ts), laid over a packed package. To its tests this looks like their repository after a
+ * The kept sources of a release (test/fixtures/make-sources.ts) after the upgrade steps, laid over a packed package. To its tests this looks like their repository after a
  * build, but `maceken`, `#maceken/…` and the command all lead to the published files of that package.
  */
 import { execFileSync } from "node:child_process";
@@ -12,6 +12,8 @@ import type { Plan, Release, Verdict } from "../../fixtures/releases.ts";
 import { repository } from "../../lib/consumer-project.ts";
 import { seed } from "../../lib/seed.ts";
 import { spawnPiped } from "../../lib/started.ts";
+import { removedSubjects } from "./changed-expectations.ts";
+import { applyUpgradeSteps } from "./upgrade-steps.ts";
 
 const preload = new URL("preload.mjs", import.meta.url).href;
 const entry = fileURLToPath(new URL("entry.mjs", import.meta.url));
@@ -50,7 +52,12 @@ export class SourceTree {
       rmSync(join(directory, own), { recursive: true, force: true });
     const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")));
     execFileSync("tar", ["-x", "-C", directory], { input: sources });
-    this.plan = this.#readJson("plan.json");
+    applyUpgradeSteps(directory);
+    const cuts = removedSubjects.flatMap(({ cut }) => cut?.[release.version] ?? []);
+    for (const place of cuts) if (place.includes(":")) this.#blank(place);
+    const { tests, compiled }: Plan = this.#readJson("plan.json");
+    const isKept = (file: string): boolean => !cuts.includes(file);
+    this.plan = { tests: tests.filter(isKept), compiled: compiled.filter(isKept) };
 
     const manifest = this.#readJson("package.json");
     const target = manifest.imports["#maceken/*"];
@@ -129,6 +136,14 @@ export class SourceTree {
     const env = { NODE_TEST_CONTEXT: undefined, MACEKEN_EFFORT: undefined, ...moreEnv };
     const command = [process.execPath, "--single-threaded-gc", ...args];
     return new Started(spawnPiped(command, { cwd: this.directory, env, timeout: timeoutMs })).ended;
+  }
+
+  /** `place` is "FILE:LINE" or "FILE:FIRST-LAST". */
+  #blank(place: string): void {
+    const [, file, first, last = first] = /^(.*):(\d+)(?:-(\d+))?$/.exec(place)!;
+    const path = join(this.directory, file!);
+    const lines = readFileSync(path, "utf8").split("\n");
+    writeFileSync(path, lines.fill("", Number(first) - 1, Number(last)).join("\n"));
   }
 
   #readJson(file: string): any {

@@ -1,7 +1,7 @@
 /**
- * Goal: each kept release's own templates, examples and tests of public behaviour run unchanged against the newest package, and compile against its
- * declarations. Method: the kept sources, laid over the output of `npm pack` (source-tree.ts). Only the expectations in changed-expectations.ts may
- * fail, and they have to.
+ * Goal: each kept release's own templates, examples and tests of public behaviour run against the newest package, and compile against its
+ * declarations, with no change but the upgrade steps (upgrade-steps.ts). Method: the kept sources, laid over the output of `npm pack` (source-tree.ts).
+ * Only the expectations in changed-expectations.ts may fail, and they have to. A test that this tree still has is only compiled (repeated-tests.ts).
  *
  * `--name "0.9.0: test/cli/run"` runs one file. `MACEKEN_PACKAGE=FILE.tgz` tries another package.
  */
@@ -12,7 +12,13 @@ import { after, describe } from "node:test";
 import { runnableReleases } from "../../fixtures/releases.ts";
 import { packInto, removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
 import { testInOneShard } from "../../lib/shard.ts";
-import { changedExpectations, changedVerdicts, unpromisedExpectations } from "./changed-expectations.ts";
+import {
+  changedExpectations,
+  changedVerdicts,
+  removedSubjects,
+  unpromisedExpectations,
+} from "./changed-expectations.ts";
+import { isRepeatedHere } from "./repeated-tests.ts";
 import { SourceTree } from "./source-tree.ts";
 
 const temporary = temporaryDirectory("sources");
@@ -22,7 +28,9 @@ const tarball = process.env["MACEKEN_PACKAGE"] ?? packInto(temporary).file;
 for (const release of runnableReleases()) {
   const { version } = release;
   const tree = new SourceTree(join(temporary, version), release, tarball);
-  const places = [...changedExpectations, ...unpromisedExpectations].flatMap(({ at }) => at[version] ?? []);
+  const places = [...removedSubjects, ...changedExpectations, ...unpromisedExpectations].flatMap(
+    ({ at }) => at?.[version] ?? [],
+  );
   const placesIn = (file: string): string[] => places.filter((place) => place.startsWith(`${file}:`));
   const verdicts = changedVerdicts.filter(({ releases }) => releases.includes(version));
 
@@ -53,7 +61,7 @@ for (const release of runnableReleases()) {
         assert.deepEqual([exitCode, violated], [changed?.exitCode ?? before.exitCode, before.violated]);
       });
 
-    for (const file of tree.plan.tests) {
+    for (const file of tree.plan.tests.filter((each) => !isRepeatedHere(tree.directory, each))) {
       testInOneShard(`${version}: ${file}`, async (t) => {
         const listed = placesIn(file);
         let run = await tree.runTests(file, listed);
