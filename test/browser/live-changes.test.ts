@@ -22,14 +22,18 @@ class Chat extends Service {
     time: { readOnly: true },
   };
   readonly history = Array.from({ length: 20 }, (_, i) => `message ${i}`.padEnd(400, "."));
+  readonly key: string;
   draft = "";
 
+  constructor(key: string) {
+    super();
+    this.key = key;
+  }
   add(token: string): void {
     this.draft += token;
   }
   view(): { history: string[]; draft: string } {
-    const key = this.turn.self.service;
-    outside.runs.set(key, (outside.runs.get(key) ?? 0) + 1);
+    outside.runs.set(this.key, (outside.runs.get(this.key) ?? 0) + 1);
     return { history: this.history, draft: this.draft };
   }
   banner(): string {
@@ -40,7 +44,7 @@ class Chat extends Service {
   }
 }
 
-const chats = app({ version: 1 }).keyed("chats/:key", Chat as new (key: string) => Chat);
+const chats = app({ version: 1 }).keyed("chats/:key", Chat);
 
 test("changes of one key do not run the queries of others", async (t) => {
   const { node, url } = await run(chats);
@@ -53,7 +57,7 @@ test("changes of one key do not run the queries of others", async (t) => {
     await hears(busy, `"draft":"${"a".repeat(count)}"`);
   }
   const refreshes = Math.floor((performance.now() - beginMs) / 10_000);
-  assert.ok(outside.runs.get("chats/idle")! <= 1 + refreshes, `${outside.runs.get("chats/idle")} runs`);
+  assert.ok(outside.runs.get("idle")! <= 1 + refreshes, `${outside.runs.get("idle")} runs`);
 });
 
 test("a token costs a page at most 100 bytes, also after a new request; curl gets whole answers", async (t) => {
