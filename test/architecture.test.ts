@@ -77,7 +77,7 @@ function rowsOf(page: string, heading: string): [folder: string, last: string][]
 function read(directory: string, names = /\.[mc]?[tj]sx?$/): SourceFile[] {
   return readdirSync(join(repository, directory), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && names.test(entry.name))
-    .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
+    .map((entry) => join(entry.parentPath, entry.name))
     .filter((file) => !file.includes("node_modules"))
     .map((file) => ({ path: file.slice(repository.length).split("\\").join("/"), text: readFileSync(file, "utf8") }))
     .sort((a, b) => (a.path < b.path ? -1 : 1));

@@ -104,7 +104,7 @@ async function measure(
 async function warmUp(workloads: readonly Workload[], warmUpCpuMs: number): Promise<number> {
   const until = performance.now() + longestWarmUpMs;
   let turns = 500;
-  for (let cpuMs = 0; cpuMs < warmUpCpuMs * workloads.length && performance.now() < until; ) {
+  for (let cpuMs = 0; cpuMs < warmUpCpuMs * workloads.length && performance.now() < until;) {
     let slice = 0;
     for (const each of workloads) slice += (await each.run(turns)).cpuMs;
     if (slice < sliceCpuMs * workloads.length) turns *= 2;

@@ -19,7 +19,7 @@ class Page {
     const view = this.#chat.view.live();
     this.close = view.subscribe(() => {
       const tokens = (view.now().value?.draft.length ?? 0) / token.length;
-      for (const nowMs = sharedClockMs(); this.shownMs.length < tokens; ) this.shownMs.push(nowMs);
+      for (const nowMs = sharedClockMs(); this.shownMs.length < tokens;) this.shownMs.push(nowMs);
       this.#onChange();
     });
   }

@@ -13,7 +13,7 @@ const effects = {
     async function* (_: EffectContext, key: string, tokens: number) {
       const times: number[] = [];
       yieldedMs[key] = times;
-      for (const beginMs = sharedClockMs(); times.length < tokens; ) {
+      for (const beginMs = sharedClockMs(); times.length < tokens;) {
         const aheadMs = beginMs + times.length * tokenMs - sharedClockMs();
         if (aheadMs > 0) await delay(aheadMs);
         times.push(sharedClockMs());

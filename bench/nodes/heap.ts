@@ -128,8 +128,8 @@ function reading(which: "read" | "scan", rounds: number): { plainNs: number; per
     const ofPlain = (): void => void plainNs.push(ns(timed(() => (sink += loops.plain[which](plain.scanned, times)))));
     const ofPersistent = (): void =>
       void persistentNs.push(ns(timed(() => (sink -= loops.persistent[which](persistent.scanned, times)))));
-    if (round % 2 === 0) ofPlain(), ofPersistent();
-    else ofPersistent(), ofPlain();
+    if (round % 2 === 0) (ofPlain(), ofPersistent());
+    else (ofPersistent(), ofPlain());
   }
   if (sink !== 0) throw new Error("plain and persistent objects gave different answers");
   return { plainNs: quantile(plainNs, 0.5), persistentNs: quantile(persistentNs, 0.5) };

@@ -155,7 +155,7 @@ function load(chunks: readonly Uint8Array[]): void {
 
 function chunksOf(file: Buffer): Uint8Array[] {
   const chunks = [];
-  for (let at = 0; at < file.length; ) {
+  for (let at = 0; at < file.length;) {
     const length = file.readUInt32LE(at);
     chunks.push(file.subarray(at + 4, at + 4 + length));
     at += 4 + length;

@@ -70,7 +70,7 @@ function fail(error: unknown): never {
 
 function framesIn(bytes: Uint8Array): Uint8Array[] {
   const frames: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 4 + (bytes[at]! | (bytes[at + 1]! << 8));
     frames.push(bytes.subarray(at + 4, end));
     at = end;

@@ -1,6 +1,6 @@
 /** One file of TypeScript over some 300 modules of JavaScript. */
 import { type } from "arktype";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { z } from "zod";
 

@@ -145,7 +145,7 @@ function pause(ms: number): Promise<void> {
   });
 }
 
-for (let failures = 0; ; ) {
+for (let failures = 0; ;) {
   const wasLogClosed = isLogClosed;
   try {
     const hasMoreWork = await writer.step(wasLogClosed);

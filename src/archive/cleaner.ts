@@ -96,7 +96,7 @@ export class Cleaner {
     const { store } = this.#ports;
     const kindOf = ({ name }: Superfluous): string =>
       isFirstChunk({ name }) ? "first chunk" : name.slice(0, name.indexOf("-"));
-    for (let at = 0; at < all.length; ) {
+    for (let at = 0; at < all.length;) {
       // Remove one kind at a time, so that a snapshot that cannot be removed keeps its chunks and its log.
       const next = all.slice(at, at + removedAtOnce);
       const other = next.findIndex((each) => kindOf(each) !== kindOf(next[0]!));

@@ -164,7 +164,7 @@ async function writeFiles(
   let at = 0;
   let open: DiskFile | undefined;
   for await (const chunk of chunks) {
-    for (let from = 0; from < chunk.length; ) {
+    for (let from = 0; from < chunk.length;) {
       const { name, bytes } = files[file]!;
       open ??= disk.create(pathIn(directory, name));
       const length = Math.min(chunk.length - from, bytes - at);

@@ -14,7 +14,7 @@ export interface PieceFrame {
 /** Yields the frames of a piece. Errors: MK_ARCHIVE_DAMAGED if it contains anything else. */
 export function* framesOfPiece(disk: Disk, salt: number, name: string, bytes: Uint8Array): Generator<PieceFrame, void> {
   const text = { bytes, length: bytes.length, sizeBytes: bytes.length };
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     // The frames of one piece may come from several segments, so the segment's number (`use`) is read from each header.
     const use = at + frameHeaderBytes > bytes.length ? 0 : getU32(bytes, at + 16);
     const walk = new SegmentWalk(disk, salt, use, text);

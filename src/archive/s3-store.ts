@@ -113,7 +113,7 @@ export class S3Store implements ObjectStore {
   /** A page may be empty although others follow, because delete markers count towards its size. */
   async *#pages(first: Omit<ListObjectsV2CommandInput, "Bucket">): AsyncGenerator<ListObjectsV2CommandOutput> {
     const tokens = new Set<string>();
-    for (let input: ListObjectsV2CommandInput = { Bucket: this.#bucket, ...first }; ; ) {
+    for (let input: ListObjectsV2CommandInput = { Bucket: this.#bucket, ...first }; ;) {
       const page = await this.#request(({ s3, client }, request) =>
         client.send(request.bound(new s3.ListObjectsV2Command(input)), request.options),
       );

@@ -88,7 +88,7 @@ function surveyLine(
   const stranded: Stranded[] = [];
   /** The hole that no stretch has followed yet. */
   let open: Stranded | undefined;
-  for (let at = 0; at < snapshots.length; ) {
+  for (let at = 0; at < snapshots.length;) {
     const from = snapshots[at]!;
     const log = logAfter(from, pieces);
     const to = log.pieces.at(-1);

@@ -72,7 +72,7 @@ export class CollectionCursor {
 function keysBehind({ isBehind, last }: CollectionCursor, collection: Collection): Iterator<unknown> {
   const keys = collection.keys();
   if (isBehind)
-    for (let { done, value } = keys.next(); done !== true && !isSameKey(value, last); ) ({ done, value } = keys.next());
+    for (let { done, value } = keys.next(); done !== true && !isSameKey(value, last);) ({ done, value } = keys.next());
   return keys;
 }
 

@@ -133,7 +133,7 @@ export function renamesBeside({ allMissing }: StandInRecord): FunctionRenames {
   for (const [stem, record] of stems) if (functionsLike(record, frameClassEnding).length > 0) stems.delete(stem);
   const gone = new Set(frameClasses.filter((each) => stems.has(stemOf(each))));
   // A function that calls a renamed one is only recognised in the next round.
-  for (let count = -1; count < renames.length; ) {
+  for (let count = -1; count < renames.length;) {
     count = renames.length;
     for (const record of gone) {
       const found = findRenamed(record, awaitsInNotes(record.notes), renames);

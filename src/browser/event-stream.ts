@@ -18,7 +18,7 @@ export async function readEvents(
   onEvents: (events: PageEvent[]) => void,
 ): Promise<void> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ; ) {
+  for (let rest = ""; ;) {
     const { value: chunk } = await reader.read();
     if (chunk === undefined || signal.aborted) return;
     const lines = (rest + chunk).split("\n");

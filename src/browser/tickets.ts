@@ -96,7 +96,7 @@ export function ticketsOf(requests: Requests, { mayRetry, onOutcome }: TicketPor
   const retryFailed = async (): Promise<void> => {
     if (isRetryRunning) return;
     isRetryRunning = true;
-    for (let size = 1, tries = 0; failed.size > 0; ) {
+    for (let size = 1, tries = 0; failed.size > 0;) {
       if (size === 1) await requests.pause(backoffMs(tries++, lastFailure));
       const results = mayRetry() ? await Promise.all([...failed].slice(0, size).map(ask)) : [false];
       if (results.includes(true)) tries = 0;

@@ -3,16 +3,7 @@
  * Also has the tables of typed arrays and errors, whose order is part of the format.
  */
 export type BuiltIn =
-  | "object"
-  | "nullObject"
-  | "array"
-  | "map"
-  | "set"
-  | "date"
-  | "regexp"
-  | "arrayBuffer"
-  | "typedArray"
-  | "error";
+  "object" | "nullObject" | "array" | "map" | "set" | "date" | "regexp" | "arrayBuffer" | "typedArray" | "error";
 
 type TypedArrayConstructor = {
   new (buffer: ArrayBuffer, byteOffset: number, length?: number): ArrayBufferView;

@@ -109,7 +109,7 @@ export class FileCopy implements LaidOut {
     this.#reused ??= await this.#reuse(session);
     const { disk } = session.ports;
     const isWanted = (name: string): boolean => this.#options.skipsSorted !== true || !isSortedFile(name);
-    for (let fetchedBytes = 0; ; ) {
+    for (let fetchedBytes = 0; ;) {
       const asked = this.#maxPieces;
       const { rows } = await this.#ask(session, this.#reused, [this.#node, ...this.#last, asked, portionBytes]);
       const pieces = rows.filter(({ name }) => name === null);

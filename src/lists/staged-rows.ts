@@ -105,7 +105,7 @@ class Overlay {
     const visible: string[] = [];
     let position: string | undefined;
     let runStart: string | undefined;
-    for (let hasMore = true; hasMore && visible.length < limit; ) {
+    for (let hasMore = true; hasMore && visible.length < limit;) {
       const count = limit - visible.length;
       const rows = readBehind(position, count);
       hasMore = rows.length === count;

@@ -201,8 +201,7 @@ type Group<T> = true | readonly ([T] extends [never] ? string : MethodName<T>)[]
  * }
  */
 export type Exclusive<T, Time extends DurationLike = Duration> =
-  | Group<T>
-  | { readonly messages: Group<T>; readonly maxMs: Time };
+  Group<T> | { readonly messages: Group<T>; readonly maxMs: Time };
 
 /** An entry as the dispatcher reads it. */
 export interface MessageEntry {

@@ -26,7 +26,7 @@ export class FrameAssembler {
    * it in the same chunk. Throws FrameTooLong.
    */
   read(chunk: Uint8Array, taken: (frames: Uint8Array[]) => boolean): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const frames: Uint8Array[] = [];
       at = this.#cut(chunk, at, frames);
       if (frames.length > 0 && !taken(frames)) return;

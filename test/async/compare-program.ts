@@ -40,7 +40,7 @@ export async function compare(text: string, mode: Mode): Promise<Difference | un
 export async function shrink(text: string, kind: string, mode: Mode): Promise<string> {
   let lines = text.split("\n");
   for (let size = lines.length >> 1; size >= 1; size >>= 1) {
-    for (let at = 0; at < lines.length; ) {
+    for (let at = 0; at < lines.length;) {
       const fewer = [...lines.slice(0, at), ...lines.slice(at + size)];
       if ((await compare(fewer.join("\n"), mode))?.kind === kind) lines = fewer;
       else at += size;

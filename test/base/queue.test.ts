@@ -20,7 +20,7 @@ test("as an array, of any length", () => {
     [0, 1024],
     [2, 1],
   ] as const) {
-    for (let i = 0; i < pushed; i++) queue.push(next), model.push(next++);
+    for (let i = 0; i < pushed; i++) (queue.push(next), model.push(next++));
     for (let i = 0; i < shifted; i++) assert.equal(queue.shift(), model.shift());
     assert.equal(queue.length, model.length);
     assert.equal(queue.peek(), model[0]);

@@ -104,12 +104,12 @@ test("answers that read the clock or a module's variable are refreshed although 
   await until("another time", () => time.now().value! > first);
 });
 
-test("the pieces of a delta make the new answer, whatever has changed", () => {
+test("the pieces of a delta make the new answer, whatever has changed", async () => {
   const rows = fc.array(
     fc.oneof(fc.string({ unit: "binary", maxLength: 40 }), fc.constant("the same long row ".repeat(40))),
   );
   const edits = fc.array(fc.tuple(fc.nat(12), fc.nat(3), rows), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, edits, (before, splices) => {
       const after = [...before];
       for (const [at, count, added] of splices) after.splice(at, count, ...added);

@@ -70,7 +70,7 @@ export async function events(
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   t.after(() => reader.cancel().catch(() => {}));
   const read = async (): Promise<void> => {
-    for (let piece; (piece = (await reader.read()).value) !== undefined; ) heard.text += piece;
+    for (let piece; (piece = (await reader.read()).value) !== undefined;) heard.text += piece;
   };
   void read()
     .catch(() => {})

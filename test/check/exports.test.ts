@@ -234,7 +234,7 @@ test("ShiViz: one event happened before another exactly when a way of messages a
     const found = new Set<number>();
     const open = [start];
     for (let at = open.pop(); at !== undefined; at = open.pop())
-      for (const next of edges[at]!) if (!found.has(next)) found.add(next), open.push(next);
+      for (const next of edges[at]!) if (!found.has(next)) (found.add(next), open.push(next));
     return found;
   };
   events.forEach((event, at) => {

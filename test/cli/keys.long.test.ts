@@ -12,7 +12,7 @@ const desk = new Desk();
 /** Follows `next` through pages of this size. */
 async function allPages(field: string, limit: number, ...args: string[]): Promise<any[]> {
   const entries: any[] = [];
-  for (let after: string[] = []; ; ) {
+  for (let after: string[] = []; ;) {
     const page = await desk.json(...args, "--limit", String(limit), ...after);
     entries.push(...page[field]);
     if (page.next === null) return entries;

@@ -51,7 +51,7 @@ for (const [title, rows, targets, standbys, versions = []] of cases)
     assert.match(parts.map(({ standby }) => standby?.id ?? "-").join(""), new RegExp(standbys));
   });
 
-test("whatever the rows say, the plan is fair, lowers no version, and does not depend on their order", () => {
+test("whatever the rows say, the plan is fair, lowers no version, and does not depend on their order", async () => {
   const row = fc.record({
     id: fc.string(),
     version: fc.integer({ min: 1, max: 2 }),
@@ -59,7 +59,7 @@ test("whatever the rows say, the plan is fair, lowers no version, and does not d
     states: fc.array(fc.nat(4), { minLength: 16, maxLength: 16 }),
   });
   const rows = fc.uniqueArray(row, { selector: ({ id }) => id, maxLength: 7 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(2, 4, 16), rows, (count, drawn) => {
       const machines = drawn.map(({ states, ...rest }): MachineState => {
         const having = (state: number): number[] => states.flatMap((each, index) => (each === state ? [index] : []));

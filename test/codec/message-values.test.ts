@@ -56,8 +56,8 @@ const anyValue = fc.anything({
 });
 
 describe("message values", () => {
-  it("round trip, and equal values have equal bytes", () => {
-    fc.assert(
+  it("round trip, and equal values have equal bytes", async () => {
+    await fc.assert(
       fc.property(anyValue, (value) => {
         const copy = roundTrip(value);
         assert.equal(show(copy), show(value));
@@ -67,7 +67,7 @@ describe("message values", () => {
     );
   });
 
-  it("lists of arguments are written as other lists are, and read the same", () => {
+  it("lists of arguments are written as other lists are, and read the same", async () => {
     const primitive = fc.oneof(
       fc.integer(),
       fc.double(),
@@ -76,7 +76,7 @@ describe("message values", () => {
       fc.constant(undefined),
       fc.bigInt(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.array(primitive), fc.array(anyValue, { maxLength: 4 })), (args) => {
         const writer = new Writer(4);
         writeArguments(writer, args, "arguments");
@@ -183,7 +183,7 @@ describe("message values", () => {
     assert.equal(depth, 100_000);
   });
 
-  it("F25: reading hostile bytes ends in a value or a DecodeError", () => {
+  it("F25: reading hostile bytes ends in a value or a DecodeError", async () => {
     const read = (bytes: Uint8Array): void => {
       try {
         readMessageValue(new Reader(bytes));
@@ -191,7 +191,7 @@ describe("message values", () => {
         if (!(error instanceof DecodeError)) throw error;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(anyValue, fc.nat(), fc.nat(255), (value, at, byte) => {
         const bytes = encode(value);
         for (let cut = 0; cut < Math.min(bytes.length, 200); cut++) read(bytes.subarray(0, cut));
@@ -200,7 +200,7 @@ describe("message values", () => {
       }),
       { numRuns: 200 },
     );
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), read), { numRuns: 5_000 });
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), read), { numRuns: 5_000 });
     // Lengths that promise more than there is cost nothing.
     for (const tag of [8, 17, 18, 19, 21, 22, 25, 26])
       read(new Uint8Array([tag, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f]));

@@ -34,8 +34,8 @@ const strange = fc.constantFrom(
   "\u0100",
 );
 
-test("text is what it was, in the encoding that is defined", () => {
-  fc.assert(
+test("text is what it was, in the encoding that is defined", async () => {
+  await fc.assert(
     fc.property(plain, strange, plain, strange, (...parts) => {
       const text = parts.join("");
       const writer = new Writer(1);
@@ -49,9 +49,9 @@ test("text is what it was, in the encoding that is defined", () => {
   );
 });
 
-test("a name is the same as text, the first time and whenever it comes again", () => {
+test("a name is the same as text, the first time and whenever it comes again", async () => {
   const names = fc.string({ unit: fc.constantFrom("a", "b", "é", "€", "\u0000"), maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(names, { maxLength: 30 }), (all) => {
       const writer = new Writer(1);
       for (const name of [...all, ...all]) writer.string(name);
@@ -65,9 +65,9 @@ test("a name is the same as text, the first time and whenever it comes again", (
   for (const bytes of [[], [6, 97, 97], [7, 97], [255]]) assert.throws(() => new Reader(Uint8Array.from(bytes)).name());
 });
 
-test("an integer of any length takes its shortest form, also when it is written before a place", () => {
+test("an integer of any length takes its shortest form, also when it is written before a place", async () => {
   const edges = Array.from({ length: 53 }, (_, bits) => [2 ** bits - 1, 2 ** bits, 2 ** bits + 1]).flat();
-  for (const value of [...edges, Number.MAX_SAFE_INTEGER, ...fc.sample(fc.maxSafeNat(), 500)]) {
+  for (const value of [...edges, Number.MAX_SAFE_INTEGER, ...(await fc.sample(fc.maxSafeNat(), { numRuns: 500 }))]) {
     const writer = new Writer(1);
     writer.uint(value);
     const bytes = writer.copy();

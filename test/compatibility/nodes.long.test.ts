@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { trace } from "@opentelemetry/api";
-import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
+import { TracerProvider } from "@opentelemetry/sdk-trace";
 import { MaceKenError, ref, Service, type Messages } from "#maceken/index.js";
 import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { plantAddition } from "../lib/addition.ts";
@@ -92,7 +92,7 @@ test("errors with codes that a release does not know reach its callers, and so d
   const addition = plantAddition();
   t.after(addition.remove);
   // Messages of a traced program wait until the peer has shown whether it can be told their trace.
-  trace.setGlobalTracerProvider(new BasicTracerProvider());
+  trace.setGlobalTracerProvider(new TracerProvider());
   t.after(() => trace.disable());
   const codes = errorCodes as Record<string, { remedy: string; retriable: boolean; didNotRun: boolean }>;
   const expected: { certainlyDidNotRun: boolean; [field: string]: unknown }[] = [];

@@ -291,14 +291,14 @@ test("the cache: a directory that cannot be used is no error", async () => {
 
 test("libraries work when they are compiled: zod, valibot, fast-check, arktype", async () => {
   const folder = program({
-    "main.ts": `import { z } from "zod"; import * as v from "valibot"; import fc from "fast-check"; import { type } from "arktype";
+    "main.ts": `import { z } from "zod"; import * as v from "valibot"; import * as fc from "fast-check"; import { type } from "arktype";
       const user = z.object({ name: z.string().min(2).transform((s) => s.toUpperCase()), tags: z.array(z.enum(["a", "b"])).default(["a"]), n: z.coerce.number().int() });
       const parsed = user.parse({ name: "ann", n: "5" });
       const issues = user.safeParse({ name: "a", n: 1.5, tags: ["c"] }).error!.issues.map((issue) => issue.path.join("."));
       const entry = v.parse(v.pipe(v.object({ at: v.pipe(v.string(), v.isoDate()), list: v.array(v.union([v.string(), v.number()])) }), v.transform((o) => o.list.length)), { at: "2026-01-01", list: [1, "2"] });
       let runs = 0;
-      fc.assert(fc.property(fc.array(fc.record({ a: fc.integer(), b: fc.string() })), (list) => { runs++; return [...list].reverse().reverse().length === list.length }), { seed: 1 });
-      const failure = fc.check(fc.property(fc.integer(), (n) => n < 100), { seed: 2 });
+      await fc.assert(fc.property(fc.array(fc.record({ a: fc.integer(), b: fc.string() })), (list) => { runs++; return [...list].reverse().reverse().length === list.length }), { seed: 1 });
+      const failure = await fc.check(fc.property(fc.integer(), (n) => n < 100), { seed: 2 });
       const ark = type({ id: "number.integer > 0", "name?": "string" });
       ${print('[parsed, issues, entry, runs, failure.failed, failure.counterexample, ark({ id: 2 }), String(ark({ id: 0 })), (globalThis as any).registered.some((name: string) => name.startsWith("fast-check/"))]')}`,
   });

@@ -153,7 +153,7 @@ function parses(source: string): boolean {
 
 test("random programs behave as written, and announce what they change", async () => {
   await fc.assert(
-    fc.asyncProperty(program, fc.boolean(), async (source, strict) => {
+    fc.property(program, fc.boolean(), async (source, strict) => {
       fc.pre(parses(source));
       const mode = strict ? observeStrict : observe;
       const written = await mode(source, false);

@@ -38,7 +38,7 @@ async function ask(question: object, at = url): Promise<any> {
 
 async function allRows(query: object, at = url): Promise<any[]> {
   const rows: any[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await ask({ command: "key table", ...query, after: rows.at(-1)?.service }, at);
     rows.push(...page.rows);
     ({ more } = page);

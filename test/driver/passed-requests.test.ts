@@ -66,7 +66,7 @@ class Part {
   deliver(to: Part): void {
     this.passed.flush();
     for (const bytes of this.#written.splice(0))
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const end = at + 4 + new Reader(bytes, at).u32();
         const frame = bytes.subarray(at + 4, end);
         if (!this.isOld || frame[1]! < forwardedKinds.confirmsLeaving) to.passed.hear(1, frame);

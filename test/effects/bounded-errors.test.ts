@@ -91,7 +91,7 @@ test("a listing scans the effects once for many pages", async () => {
     return values.call(this);
   };
   try {
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await list({ after: ids.at(-1) }, 5);
       ids.push(...page.effects.map(({ id }: any) => id));
       ({ more } = page);

@@ -93,7 +93,7 @@ class Hands {
     this.wallMs += wallMs;
     const { kernel } = this.node;
     const time = { monotonicMs: this.monotonicMs, wallMs: this.wallMs };
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = kernel.step({ kind: "tick" }, time).some(({ kind }) => kind === "again");
       kernel.step({ kind: "durable", turn: kernel.executed }, time);
     }

@@ -126,7 +126,7 @@ for (const kind of kinds) {
     start();
     const began = test.world.nowMs;
     let slowestMs = 0;
-    for (let seen = 0; seen < count; ) {
+    for (let seen = 0; seen < count;) {
       const asked = test.world.nowMs;
       const request = b.ask("works.look");
       while (b.answerOf(request) === undefined) test.world.run(60_000, 1);

@@ -68,7 +68,7 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
   const blocks = (): number => readdirSync(run.data).filter((name) => name.startsWith("outbox-")).length;
   let near = run.node;
   const count = 30_000;
-  for (let told = 0; told < count; ) told = await near.client("talker").tell("far", 250, 1000);
+  for (let told = 0; told < count;) told = await near.client("talker").tell("far", 250, 1000);
   const boundBytes = 8 * 1024 * 1024;
   const outboxOf = (node: object) => coreOf(nodeInternals(node).kernel).channels.get("far")!.outbox;
   assert.equal(outboxOf(near).length, count);

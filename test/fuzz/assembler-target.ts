@@ -17,7 +17,7 @@ export class AssemblerTarget implements FuzzTarget {
   }
 
   feed(frames: number): void {
-    for (let fed = 0; fed < frames; ) {
+    for (let fed = 0; fed < frames;) {
       const pieces = Array.from({ length: 1 + this.#random(12) }, () => this.#frame());
       fed += pieces.length;
       const stream = this.#random(4) === 0 ? mutated(this.#random, joined(...pieces), pieces) : joined(...pieces);
@@ -39,7 +39,7 @@ export class AssemblerTarget implements FuzzTarget {
     const assembler = new FrameAssembler(maxFrameBytes);
     const most = [1, 3, 40, stream.length + 1][this.#random(4)]!;
     let refused = false;
-    for (let at = 0; at < stream.length && !refused; ) {
+    for (let at = 0; at < stream.length && !refused;) {
       const end = Math.min(stream.length, at + 1 + this.#random(most));
       // A chunk of its own, as sockets give it; emptied afterwards, so that a view kept too long shows.
       const chunk = stream.slice(at, end);
@@ -65,7 +65,7 @@ export class AssemblerTarget implements FuzzTarget {
 function reference(stream: Uint8Array): { frames: Uint8Array[]; refused: boolean } {
   const frames: Uint8Array[] = [];
   const view = new DataView(stream.buffer, stream.byteOffset, stream.byteLength);
-  for (let at = 0; at + 4 <= stream.length; ) {
+  for (let at = 0; at + 4 <= stream.length;) {
     const length = view.getUint32(at, true);
     if (length === 0 || length > maxFrameBytes) return { frames, refused: true };
     if (at + 4 + length > stream.length) break;

@@ -42,7 +42,7 @@ export class Conversation {
   /** What the kernel sent: requests of its calls are to be answered. */
   hear(bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const length = view.getUint32(at, true);
       if (bytes[at + 4] === frameType.message) {
         let from = at + 5;

@@ -133,7 +133,7 @@ export class KernelTarget implements FuzzTarget {
   }
 
   feed(frames: number): void {
-    for (const until = this.#fed + frames; this.#fed < until; ) {
+    for (const until = this.#fed + frames; this.#fed < until;) {
       this.#converse();
       if (this.#random(50) === 0) this.#catchUp();
       if (this.#fed >= this.#recoverAt) this.#compareRecovery();

@@ -79,7 +79,7 @@ while (fed < work.frames) {
 }
 for (const { target } of live) await target.close?.();
 say({ kind: "done", warm: warm!, memory });
-process.disconnect();
+process.disconnect?.();
 
 async function attempt(target: string, action: () => void | Promise<void>): Promise<void> {
   try {

@@ -28,9 +28,9 @@ function assertAsCodec(value: unknown) {
   );
 }
 
-test("drawn values are copied as the codec copies them", () => {
+test("drawn values are copied as the codec copies them", async () => {
   const values = fc.anything({ withDate: true, withBigInt: true, withSparseArray: true, withNullPrototype: true });
-  fc.assert(fc.property(values, assertAsCodec), { numRuns: 300 });
+  await fc.assert(fc.property(values, assertAsCodec), { numRuns: 300 });
 });
 
 test("odd values are copied or refused as by the codec", () => {

@@ -46,7 +46,7 @@ function makeWorld(random: Draw): Root {
   const owned = Object.assign(new Map<unknown, unknown>(objects.map((object, i) => [object, i])), { name: "owned" });
   const bag = new Bag();
   const pile = new Pile();
-  for (let i = 0; i < large; i++) bag.set(i, objects[i]), pile.add(i);
+  for (let i = 0; i < large; i++) (bag.set(i, objects[i]), pile.add(i));
   // Large ones that refer to each other and to themselves.
   map.set("members", members).set("map", map);
   members.add(map);

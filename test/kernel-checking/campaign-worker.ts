@@ -78,4 +78,4 @@ try {
     tally: tally(),
   });
 }
-process.disconnect();
+process.disconnect?.();

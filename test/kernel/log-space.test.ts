@@ -89,7 +89,7 @@ test("what is out of reach leaves the disk", () => {
   disk.settle();
   // The segment that the log is in began before the snapshot: it goes with the next one.
   for (let i = 0; i < 300; i++)
-    node.turn((root) => void root.map.set(i, { text: "new ".repeat(20) })), node.log.flush(), disk.settle();
+    (node.turn((root) => void root.map.set(i, { text: "new ".repeat(20) })), node.log.flush(), disk.settle());
   node.beginSnapshot();
   while (node.takesSnapshot) node.slice(4096);
   disk.settle();

@@ -40,7 +40,7 @@ class Store {
   }
 
   work(bytes: number): void {
-    for (let remaining = bytes; remaining > 0; ) {
+    for (let remaining = bytes; remaining > 0;) {
       this.#plan();
       if (this.#merges.length === 0) return;
       const share = Math.min(remaining / this.#merges.length, ...this.#merges.map((merge) => merge.remainingBytes));

@@ -26,7 +26,7 @@ function change(root: any, turn: number): void {
   root.count = turn;
   root.map.delete(turn * 3);
   root.map.set(`new ${turn}`, { turn });
-  if (turn % 4 === 0) root.map.delete(`new ${turn - 3}`), root.map.set(`new ${turn - 3}`, 1);
+  if (turn % 4 === 0) (root.map.delete(`new ${turn - 3}`), root.map.set(`new ${turn - 3}`, 1));
   root.array.push(root.array.shift());
   if (turn % 5 === 0) root.array.splice(turn * 9, 3, { turn });
   root.bytes[(turn * 2_111) % root.bytes.length] = turn;

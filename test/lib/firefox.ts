@@ -41,7 +41,7 @@ export class Firefox {
     socket.on("error", () => {});
     socket.on("data", (piece: Buffer) => {
       rest = Buffer.concat([rest, piece]);
-      for (let colon; (colon = rest.indexOf(":")) > 0; ) {
+      for (let colon; (colon = rest.indexOf(":")) > 0;) {
         const end = colon + 1 + Number(rest.toString("latin1", 0, colon));
         if (rest.length < end) return;
         const answer = JSON.parse(rest.toString("utf8", colon + 1, end)) as Answer;

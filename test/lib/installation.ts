@@ -85,7 +85,7 @@ export async function whenReady(started: Started): Promise<RunningNode> {
 /** Resolves when `look` answers true. Throws when it has answered the same for long, whatever that is. */
 export async function eventually(what: string, look: () => Promise<unknown>): Promise<void> {
   let seen = "";
-  for (let since = performance.now(); ; ) {
+  for (let since = performance.now(); ;) {
     const now = await look();
     if (now === true) return;
     const shown = JSON.stringify(now);

@@ -48,7 +48,7 @@ export class Started {
   }
 
   async until(pattern: RegExp, where: "stdout" | "stderr" = "stdout"): Promise<RegExpExecArray> {
-    for (const endMs = performance.now() + patienceMs; ; ) {
+    for (const endMs = performance.now() + patienceMs; ;) {
       const found = pattern.exec(this[where]);
       if (found !== null) return found;
       if (this.exit !== undefined) throw new Error(`ended without ${String(pattern)}: ${this.stdout}${this.stderr}`);

@@ -9,13 +9,13 @@ import { outcomeOf, startDesk } from "../keys/desk.ts";
 
 const ids = (page: { rows: readonly { id: string }[] }) => page.rows.map(({ id }) => id).join();
 
-test("encoded values sort as null, false, true, numbers and texts do, also when others follow them", () => {
+test("encoded values sort as null, false, true, numbers and texts do, also when others follow them", async () => {
   const rank = (value: unknown) =>
     value === null ? 0 : value === false ? 1 : value === true ? 2 : typeof value === "number" ? 3 : 4;
   const compare = (a: any, b: any) => Math.sign(rank(a) - rank(b)) || (a < b ? -1 : a > b ? 1 : 0);
   const text = fc.string({ unit: fc.constantFrom("\0", "\x01", "\x02", "a", "\xff", "\ud800", "\uffff") });
   const value = fc.oneof(fc.constantFrom(null, false, true, 0, -0), fc.double({ noNaN: true }), text);
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, value, value, (a, b, c, d) => {
       const encoded = compare(encodeSortable(a)! + encodeSortable(c), encodeSortable(b)! + encodeSortable(d));
       assert.equal(encoded, compare(a, b) || compare(c, d));

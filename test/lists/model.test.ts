@@ -170,7 +170,7 @@ for (const parts of [1, 2])
         } while (after !== undefined);
       };
 
-      for (const { action, owner, id, fields, tag, bounds } of fc.sample(step, { seed, numRuns: 70 })) {
+      for (const { action, owner, id, fields, tag, bounds } of await fc.sample(step, { seed, numRuns: 70 })) {
         const item = items(owner, id);
         const name = nameOf({ owner, id });
         const outcome = model.has(name) ? "ok" : "MK_NO_SUCH_KEY";

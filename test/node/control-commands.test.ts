@@ -85,7 +85,7 @@ test("more letters than one request does are done by several, without those that
     status: () => ({}),
   });
   const told: number[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = (await handle({ command: "dead ls", peer: "b", after: told.at(-1) ?? 0 })) as {
       letters: { id: number }[];
       more: boolean;

@@ -66,7 +66,7 @@ class Shop extends Service {
     throw new Error("too late");
   }
   think(ms: number): void {
-    for (const end = performance.now() + ms; performance.now() < end; );
+    for (const end = performance.now() + ms; performance.now() < end;);
   }
 }
 

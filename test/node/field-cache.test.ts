@@ -18,7 +18,7 @@ function follow(hasRoom = true): (value: unknown) => LiveAnswer {
   return (value) => (answer = cache.answer(cache, { ok: true, value: structuredClone(value) }, answer));
 }
 
-test("text and version depend only on the value", () => {
+test("text and version depend only on the value", async () => {
   const long = "x".repeat(1_100);
   const small = fc.constantFrom<unknown>(0, "0", null, undefined, new Date(1), new Date(2), [], {}, [0], { 0: 0 });
   const large = fc
@@ -28,7 +28,7 @@ test("text and version depend only on the value", () => {
     fc.dictionary(fc.constantFrom("a", "b", "7"), fc.oneof(small, large), { noNullPrototype: true }),
     small,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value, { minLength: 5 }), (values) => {
       const next = follow();
       const texts = new Map<string, string>();

@@ -345,7 +345,7 @@ test("a request that came while the node was busy is served, however long it had
     ({ args }) => {
       // What is written now is with the system before the next line runs.
       if (args[0] === "busy") for (const send of waiting) send();
-      for (const until = performance.now() + (args[0] === "busy" ? 600 : 0); performance.now() < until; );
+      for (const until = performance.now() + (args[0] === "busy" ? 600 : 0); performance.now() < until;);
       return { ok: true, value: args[0] };
     },
     { limits: { headTimeoutMs: 200, requestTimeoutMs: 200 } },

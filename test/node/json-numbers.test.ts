@@ -53,8 +53,8 @@ test("numbers that would become others are found: identifiers, money, what is to
 
 const double = fc.double({ noNaN: true, noDefaultInfinity: true });
 
-test("every double passes as JavaScript writes it, and with 17 digits and more, as other languages do", () => {
-  fc.assert(
+test("every double passes as JavaScript writes it, and with 17 digits and more, as other languages do", async () => {
+  await fc.assert(
     fc.property(double, fc.integer({ min: 17, max: 40 }), (value, digits) => {
       assert.ok(isTaken(JSON.stringify(value)));
       assert.ok(isTaken(value.toExponential(digits - 1)));
@@ -63,15 +63,15 @@ test("every double passes as JavaScript writes it, and with 17 digits and more, 
   );
 });
 
-test("what is taken comes back as it was sent: whole numbers to the last digit, amounts to the last cent", () => {
-  fc.assert(
+test("what is taken comes back as it was sent: whole numbers to the last digit, amounts to the last cent", async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 69n), max: 2n ** 69n }), (value) => {
       const written = String(value);
       assert.equal(isTaken(written), String(Number(written)) === written);
     }),
     { numRuns: 5_000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 46 - 1 }), fc.integer({ min: 0, max: 99 }), (whole, cents) => {
       assert.ok(isTaken(`${whole}.${String(cents).padStart(2, "0")}`));
     }),

@@ -9,7 +9,7 @@ import { started } from "../lib/started-node.ts";
 let timesBusy = 0;
 const busy = (): void => {
   timesBusy++;
-  for (const end = performance.now() + 10; performance.now() < end; );
+  for (const end = performance.now() + 10; performance.now() < end;);
 };
 const helper = durable(async (shop: Shop) => {
   await shop.nap();

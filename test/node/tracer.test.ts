@@ -10,12 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { context, createTraceState, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
-import {
-  BasicTracerProvider,
-  InMemorySpanExporter,
-  type ReadableSpan,
-  SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-base";
+import { TracerProvider, InMemorySpanExporter, type ReadableSpan, SimpleSpanProcessor } from "@opentelemetry/sdk-trace";
 import { deskApp } from "../keys/desk.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { listening } from "../lib/listening.ts";
@@ -28,7 +23,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { app, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 
 const exporter = new InMemorySpanExporter();
-trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
 context.setGlobalContextManager(new AsyncLocalStorageContextManager());
 
 const directory = scratchDirectory("tracer");

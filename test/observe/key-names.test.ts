@@ -102,10 +102,10 @@ test("a key is found by the text that its caller wrote", () => {
   assert.ok(!matchingWord("orgs/acme/tickets/1")(ticket));
 });
 
-test("every key can be typed as it is printed, also in front of a path", () => {
+test("every key can be typed as it is printed, also in front of a path", async () => {
   const unit = fc.oneof(fc.constantFrom(...'ab.-/"\\[ \n\u202e'), fc.string({ unit: "binary", maxLength: 1 }));
   const text = fc.string({ unit, minLength: 1, maxLength: 12 }).filter((each) => each !== "");
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (org, id) => {
       for (const name of [nameOfKey(org)!, nameOfPath(["orgs", org]), nameOfPath(["orgs", org, "tickets", id])]) {
         const texts = serviceTextsIn(`${formatName(name)}.tags["a.b"]`);
@@ -116,10 +116,10 @@ test("every key can be typed as it is printed, also in front of a path", () => {
   );
 });
 
-test("the groups and orders of rows are decoded to the values that were stored", () => {
+test("the groups and orders of rows are decoded to the values that were stored", async () => {
   const text = fc.string({ unit: fc.constantFrom(..."a\0\x01\x02\uffff") });
   const number = fc.double({ noNaN: true }).map((each) => each + 0);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(text, number, fc.boolean(), fc.constant(null))), (values) => {
       assert.deepEqual(decodeSequence(values.map(encodeSortable).join("")), values);
     }),

@@ -214,13 +214,13 @@ describe("the tutorial's services, installed", () => {
     symlinkSync(join(repository, "node_modules/@opentelemetry"), join(project, "node_modules/@opentelemetry"), "dir");
     writeFiles(project, {
       "tracing.mjs": `import { trace } from "@opentelemetry/api";
-        import { BasicTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
+        import { TracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace";
         import { appendFileSync } from "node:fs";
         const exporter = {
           export: (spans, done) => (appendFileSync("data/spans.txt", spans.map(({ name }) => name + "\\n").join("")), done({ code: 0 })),
           shutdown: async () => {},
         };
-        trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));`,
+        trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));`,
     });
     const options = ["--name", "shown", "--data", "data/shown", "--http", "127.0.0.1:0", "--admin", "127.0.0.1:0"];
     process.env["NODE_OPTIONS"] = "--import ./tracing.mjs";

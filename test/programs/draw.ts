@@ -282,7 +282,7 @@ class Drawing {
   #script(depth: number, operations: readonly Operation[]): Script {
     const length = depth > maxDepth ? 0 : this.#random.below(4 - Math.floor(depth / 2)) + (depth === 0 ? 1 : 0);
     const script: Step[] = [];
-    for (let hasWaited = false; script.length < length; ) {
+    for (let hasWaited = false; script.length < length;) {
       let op = this.#random.from(operations);
       // A script that fails in its first turn tries little, so that is rarer.
       if (failures.has(op) && !hasWaited) op = this.#random.from(operations);

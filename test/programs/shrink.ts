@@ -8,7 +8,7 @@ export async function shrink<P>(
 ): Promise<P> {
   let best = program;
   // The search goes on at the position of its last success, and ends when a whole pass has none.
-  for (let position = 0, hasShrunk = false; ; ) {
+  for (let position = 0, hasShrunk = false; ;) {
     const candidate = [...simpler(best)][position];
     if (candidate === undefined && !hasShrunk) return best;
     if (candidate === undefined) [position, hasShrunk] = [0, false];

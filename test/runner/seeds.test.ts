@@ -110,8 +110,9 @@ test("each test that takes a sample is also run with all its cases", () => {
     );
 });
 
-test("fast-check has the seed of all tests", () => {
-  assert.deepEqual(fc.sample(fc.integer(), 20), fc.sample(fc.integer(), { seed, numRuns: 20 }));
+test("fast-check has the seed of all tests", async () => {
+  const draw = (options: { seed?: number }) => fc.sample(fc.integer(), { ...options, numRuns: 20 });
+  assert.deepEqual(await draw({}), await draw({ seed }));
 });
 
 test("a seed that is not a positive whole number is refused", () => {

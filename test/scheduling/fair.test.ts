@@ -33,10 +33,10 @@ describe("messages", () => {
     }
   });
 
-  test("one owner's messages keep their order, and so do those to one key", () => {
+  test("one owner's messages keep their order, and so do those to one key", async () => {
     const name = fc.constantFrom("a", "b", "c", "d");
     const sends = fc.array(fc.tuple(name, fc.array(fc.tuple(name, fc.constantFrom("1", "2")), { maxLength: 12 })));
-    fc.assert(
+    await fc.assert(
       fc.property(sends, fc.boolean(), (requests, sleeps) => {
         const node = new Tenants({ turnsPerStep: 1 });
         node.control.sleeps = () => sleeps;
@@ -220,7 +220,7 @@ describe("timers", () => {
     );
   });
 
-  test("each owner's timers fire once and by their due time, while keys fall asleep and the node restarts", () => {
+  test("each owner's timers fire once and by their due time, while keys fall asleep and the node restarts", async () => {
     const timers = fc.array(
       fc.tuple(
         fc.constantFrom("a", "a", "a", "b", "c"),
@@ -229,7 +229,7 @@ describe("timers", () => {
       ),
       { maxLength: 40, size: "max" },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(timers, fc.integer({ min: 1, max: 30 }), fc.nat(60), (set, period, restartAt) => {
         const node = new Tenants({ ...tinyWindows, turnsPerStep: 1 });
         const due = node.now + 60_000;

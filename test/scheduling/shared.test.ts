@@ -185,13 +185,13 @@ test("large messages that wait for the heavy owner do not make their sender heav
   assert.equal(node.call("gateway.ask", [[]]), "done");
 });
 
-test("messages between light owners never wait, and only those to the heavy owner are overtaken", () => {
+test("messages between light owners never wait, and only those to the heavy owner are overtaken", async () => {
   const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
   const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), {
     minLength: 5,
   });
   const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
-  fc.assert(
+  await fc.assert(
     fc.property(requests, (drawn) => {
       const node = withHeavyOwner();
       let count = 0;

@@ -9,13 +9,13 @@ import { startSystem } from "#maceken/testing/testing.js";
 import fc from "../lib/fast-check.ts";
 import { deskApp, Org, outcomeOf, Reports, startDesk, Ticket } from "../keys/desk.ts";
 
-test("each path has one name, which no key without a kind has, in the part of its first parameter", () => {
+test("each path has one name, which no key without a kind has, in the part of its first parameter", async () => {
   const text = fc.string({
     minLength: 1,
     maxLength: 40,
     unit: fc.constantFrom(".", "-", "a", "0", "/", "東", "\ud800"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (org, id) => {
       const name = nameOfPath(["orgs", org, "tickets", id]);
       assert.deepEqual(pathOfName(name), ["orgs", org, "tickets", id]);

@@ -297,8 +297,8 @@ test("no race and no kill revives a credential, or separates an organisation fro
   await site.takeOver();
 
   const pairs = acts.flatMap((first, at) => acts.slice(at).map((second) => [first, second]));
-  const queue = fc.sample(fc.shuffledSubarray(pairs, { minLength: pairs.length }), { seed, numRuns: 1 })[0]!;
-  const numbers = fc.sample(fc.noBias(fc.nat(59)), { seed, numRuns: 3 * pairs.length });
+  const queue = (await fc.sample(fc.shuffledSubarray(pairs, { minLength: pairs.length }), { seed, numRuns: 1 }))[0]!;
+  const numbers = await fc.sample(fc.noBias(fc.nat(59)), { seed, numRuns: 3 * pairs.length });
   const judged = new Set<string>();
   let lost = 0;
   for (let round = 0; queue.length > 0; round++) {

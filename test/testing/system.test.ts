@@ -352,7 +352,7 @@ describe("a mistake is named", () => {
     await using system = await startSystem({ clock: clocks });
     const sleeping = system.client("clock/clock").sleep("3 min");
     await delay(100);
-    for (const end = performance.now() + 1_500; performance.now() < end; );
+    for (const end = performance.now() + 1_500; performance.now() < end;);
     await delay(1);
     await system.advance("3 min");
     await sleeping;

@@ -109,7 +109,7 @@ test("a port that becomes free in a moment, because its process has just been ki
   const starting = startHttp(dying.port);
   await delay(100);
   // A machine that stands still has not tried meanwhile.
-  for (const end = performance.now() + 1_100; performance.now() < end; );
+  for (const end = performance.now() + 1_100; performance.now() < end;);
   await delay(50);
   await new Promise((closed) => dying.server.close(closed));
   await (await starting).close(0);

@@ -79,7 +79,7 @@ export function codeVersionOf(flow: FunctionFlow, names: readonly string[] = flo
 /** The tests and `catch` clauses that lead to a point, the first one first, each with its outcome. */
 function guardsOf({ guard }: CodePoint, points: readonly CodePoint[]): [CodePoint, boolean][] {
   const guards: [CodePoint, boolean][] = [];
-  for (let at = guard; at !== undefined; ) {
+  for (let at = guard; at !== undefined;) {
     const point = points[at < 0 ? ~at : at]!;
     guards.push([point, at >= 0]);
     at = point.guard;

@@ -26,7 +26,7 @@ export class LinkedList<T extends Linked<T>> {
 
   /** A loop over the list may remove the current item, but no later one. */
   *[Symbol.iterator](): Iterator<T> {
-    for (let item = this.first; item !== undefined; ) {
+    for (let item = this.first; item !== undefined;) {
       const { next } = item;
       yield item;
       item = next;

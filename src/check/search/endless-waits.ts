@@ -39,7 +39,7 @@ export function mayGoInCircles(model: AppModel): boolean {
       return effects.map(({ to, sent }) => ({ from, to, consumes, sent }));
     }),
   );
-  for (let count = Infinity; ; ) {
+  for (let count = Infinity; ;) {
     turns = turns.map(inCircles);
     const sent = new Set(turns.flat().flatMap((turn) => turn.sent.filter((_, at) => at % 2 === 1)));
     turns = turns.map((own) => own.filter(({ consumes }) => consumes < 0 || sent.has(consumes)));

@@ -53,7 +53,7 @@ function walkFrom(
   const choose = seededChance(seed);
   const steps: FreeStep[] = [];
   // A step that would end the walk is drawn again a few times.
-  for (let ends = 0; steps.length < length && ends < 8; ) {
+  for (let ends = 0; steps.length < length && ends < 8;) {
     const step = model.stepFreely(steps.at(-1)?.state ?? from, choose, filter);
     if (step === undefined) break;
     if (leadsOn(step.state) && !model.isOver(step.state)) {

@@ -53,7 +53,7 @@ export async function searchWorld(
   onProgress: (model: AppModel, figures: SearchFigures) => void,
 ): Promise<SearchOutcome> {
   let before: AppModel | undefined;
-  for (let { refined = {} } = options; ; ) {
+  for (let { refined = {} } = options; ;) {
     const model = new AppModel(definition, { ...options, refined });
     // This gap is carried over, because it is the only one that the next search would not record itself.
     if (before !== undefined) model.notes.take(before.notes, "symmetry");

@@ -74,7 +74,7 @@ export function shorterWalk(
     return found!.taken;
   });
   let best: Path = { states, taken };
-  for (let size = (taken.length + 1) >> 1; size > 0; ) {
+  for (let size = (taken.length + 1) >> 1; size > 0;) {
     const { length } = best.taken;
     for (let at = best.taken.length - size; at > -size && steps < maxSteps; at -= size) {
       const from = Math.max(0, at);

@@ -31,7 +31,7 @@ export async function flushSorted(disk: Disk, directories: readonly string[]): P
     // Any other node has nothing to flush.
     if (status.kinds === undefined && !withLogErrors(() => disk.list(directory)).some(isSortedFile)) return true;
     try {
-      for (let job: string | undefined; ; ) {
+      for (let job: string | undefined; ;) {
         const answer = (await callControl(directory, { command: "sorted flush", job })) as SortedAnswer | undefined;
         // A node with a full disk needs its backup most.
         if (answer?.shortage !== undefined) return false;

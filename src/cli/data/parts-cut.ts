@@ -86,7 +86,7 @@ export function findCut(node: string, directories: readonly string[]): PartsCut 
 
 function makeFit(node: string, parts: readonly ChannelHistory[]): boolean {
   const names = parts.map((_, index) => nameOfPart(node, index));
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const [index, part] of parts.entries())
       for (const [at, other] of parts.entries()) {

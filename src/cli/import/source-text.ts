@@ -60,7 +60,7 @@ export class SourceText {
     const decoder = new TextDecoder(this.encoding, { fatal: true });
     let heldReturn = "";
     this.bytesRead = 0;
-    for (let position = 0, isEnd = false; !isEnd; ) {
+    for (let position = 0, isEnd = false; !isEnd;) {
       const bytes = this.#read(position);
       isEnd = bytes.length === 0;
       let text: string;

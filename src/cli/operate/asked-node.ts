@@ -292,7 +292,7 @@ async function listPart<Entry extends { readonly id: EntryId }>(
   };
   try {
     const first = (await readAllPages(command, { filter }, send)) as Readonly<Record<string, unknown>>;
-    for (let page = first; ; ) {
+    for (let page = first; ;) {
       for (const entry of page[field] as Entry[]) visit(entry);
       const sleepers = page["sleepers"] as SleeperCursor | undefined;
       if (sleepers === undefined) break;

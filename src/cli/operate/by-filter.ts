@@ -89,9 +89,9 @@ export async function cancelAll<Id extends EntryId>(
   const progress = new CountProgress("done");
   const cancelInPart = async (order: SendOrder, { index }: AskedPart): Promise<void> => {
     const queue = targets.filter(({ part }) => part === index).map((target) => ({ target, ids: idsOf(target) }));
-    for (let at = 0; at < queue.length; ) {
+    for (let at = 0; at < queue.length;) {
       const batch: Id[] = [];
-      for (let length = 0; length < maxIdCharacters && at + batch.length < queue.length; ) {
+      for (let length = 0; length < maxIdCharacters && at + batch.length < queue.length;) {
         batch.push(queue[at + batch.length]!.ids[0]!);
         length += JSON.stringify(batch.at(-1)).length + 1;
       }

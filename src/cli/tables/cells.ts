@@ -12,15 +12,7 @@ import { csvQuoted, csvStyles, csvText, plainNumber } from "../command/csv.ts";
 
 /** As DuckDB names it. `NULL` is the type of a column in which no row has a value. */
 export type CellType =
-  | "NULL"
-  | "BOOLEAN"
-  | "BIGINT"
-  | "DOUBLE"
-  | typeof bigintType
-  | "VARCHAR"
-  | "TIMESTAMP"
-  | "JSON"
-  | `${string}[]`;
+  "NULL" | "BOOLEAN" | "BIGINT" | "DOUBLE" | typeof bigintType | "VARCHAR" | "TIMESTAMP" | "JSON" | `${string}[]`;
 
 /** What the type of a cell or a column does not say about its values. */
 export interface CellTraits {

@@ -25,7 +25,7 @@ export async function runJob(
   const lost: LostData[] = [];
   const runInPart = async (order: SendOrder, { index }: AskedPart): Promise<SortedAnswer> => {
     let shortage: string | undefined;
-    for (let job: string | undefined; ; ) {
+    for (let job: string | undefined; ;) {
       const answer = await order<SortedAnswer>({ ...request, job });
       job = answer.job;
       if (job === undefined) {

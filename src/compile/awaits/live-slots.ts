@@ -80,7 +80,7 @@ export class Flow {
     const { instructions } = this;
     const used = instructions.map(({ text }) => slotsOf(text).reduce((bits, { index }) => bits | needs[index]!, 0n));
     const before: bigint[] = instructions.map(() => 0n);
-    for (let changed = true; changed; ) {
+    for (let changed = true; changed;) {
       changed = false;
       for (let at = instructions.length - 1; at >= 0; at--) {
         if (!this.reached.has(at)) continue;
@@ -122,7 +122,7 @@ export class Flow {
     // For each instruction, the slots that the frame may hold when control arrives there.
     const inFrame: bigint[] = instructions.map(() => 0n);
     inFrame[0] = captured;
-    for (let changed = true; changed; ) {
+    for (let changed = true; changed;) {
       changed = false;
       for (const at of this.reached) {
         const unusedHere = unused.get(instructions[at]!);
@@ -164,7 +164,7 @@ function has(bits: bigint, { index }: Slot): boolean {
  */
 function neededBy(slots: readonly Slot[]): bigint[] {
   const needs = slots.map(({ index }) => 1n << BigInt(index));
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const { index, remake } of slots) {
       if (remake === undefined) continue;

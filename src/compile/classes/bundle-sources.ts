@@ -64,7 +64,7 @@ export class BundleSources {
     for (const { sources, sourcesContent } of sections)
       sources.forEach((source, i) => {
         const content: unknown = sourcesContent?.[i];
-        if (typeof content === "string") this.#contents.set(source, content);
+        if (source !== null && typeof content === "string") this.#contents.set(source, content);
       });
   }
 

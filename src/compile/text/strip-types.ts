@@ -1,5 +1,5 @@
 /**
- * Turns TypeScript into JavaScript for Node 20.19 and later, one module at a time, with oxc-transform: types, enums,
+ * Turns TypeScript into JavaScript, one module at a time, with oxc-transform: types, enums,
  * namespaces, parameter properties, JSX, `using`. Does not check types and does not add the barrier.
  */
 import { transformSync } from "oxc-transform";
@@ -16,12 +16,12 @@ export interface StrippedModule {
 
 export interface SourceMapV3 {
   readonly version: 3;
-  readonly sources: string[];
+  readonly sources: (string | null)[];
   readonly names: string[];
   readonly mappings: string;
 }
 
-/** One target for every version of Node, so that a program behaves the same on all of them. */
+/** Stored calls are matched with the compiled text of their methods, and another target would change that text. */
 const target = "node20.19";
 
 /** Without `decorators`, they stay in the text: the barrier refuses them. */

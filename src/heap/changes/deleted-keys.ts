@@ -59,7 +59,7 @@ function addSample(table: Table, key: unknown): number {
 
 /** Adds and deletes keys that the table does not have. It uses the engine's own methods, so the write barrier sees nothing. */
 export function fillSlots(table: Table, count: number): void {
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     lastFiller = ((lastFiller - 1) % 2 ** 30) | 0;
     if (table instanceof Map) {
       if (Map.prototype.has.call(table, lastFiller)) continue;

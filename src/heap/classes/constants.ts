@@ -292,7 +292,7 @@ function addFrozen(root: string, value: object, { names, objects }: FrozenData):
       }
     }
   }
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const component of components.values()) {
       if (!component.isFixed || component.children.every((child) => components.get(child)?.isFixed === true)) continue;

@@ -128,7 +128,7 @@ function writeElements(
   for (let i = 0; i < changed.length; i++) if (i === 0 || changed[i] !== changed[i - 1]! + 1) runs++;
   writer.uint(runs);
   let end = 0;
-  for (let i = 0; i < changed.length; ) {
+  for (let i = 0; i < changed.length;) {
     let until = i + 1;
     while (until < changed.length && changed[until] === changed[until - 1]! + 1) until++;
     writer.uint(changed[i]! - end);

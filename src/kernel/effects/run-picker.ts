@@ -41,7 +41,7 @@ export class RunPicker {
   nextOf(queue: EffectQueue): Run | undefined {
     const mayStart = (owner: string): boolean =>
       !this.#memory.isShort() || !this.#memory.hasReleased(queue.name, owner);
-    for (let skipped = 0; skipped < maxSkippedLanes && this.#budget.releases > 0; ) {
+    for (let skipped = 0; skipped < maxSkippedLanes && this.#budget.releases > 0;) {
       const lane = queue.nextLane();
       if (lane === undefined) break;
       const hasSleepers = lane.window !== undefined;

@@ -88,7 +88,7 @@ function hasOverdueEntries(run: Run, now: number): boolean {
  * largest one, and includes the small files in between. So sizes that vary wildly cannot keep files from being merged.
  */
 function fullTier(run: Run): Run | undefined {
-  for (let rest = run; rest.length >= fanIn; ) {
+  for (let rest = run; rest.length >= fanIn;) {
     const sizes = rest.map(({ bytes }) => Math.max(bytes, minTierBytes));
     const maxBytes = sizes.reduce((max, bytes) => Math.max(max, bytes));
     const start = sizes.findIndex((bytes) => bytes * tierFactor >= maxBytes);

@@ -65,7 +65,7 @@ export class DamageView {
   }
 
   *#entriesIn({ from, below }: KeyRange): Iterable<[key: string, value: Uint8Array]> {
-    for (let next = from; ; ) {
+    for (let next = from; ;) {
       const page: [string, Uint8Array][] = [];
       for (const entry of this.#source.sleepers.store.scan({ from: next, below }, () => {}))
         if (page.push(entry) === pageEntries) break;

@@ -119,7 +119,7 @@ const windowBytes = 128 * 1024;
 
 function withoutTrailingZeros(disk: Disk, file: DiskFile, sizeBytes: number): number {
   const buffer = new Uint8Array(Math.min(windowBytes, sizeBytes));
-  for (let end = sizeBytes; end > 0; ) {
+  for (let end = sizeBytes; end > 0;) {
     const start = Math.max(0, end - windowBytes);
     const window = buffer.subarray(0, end - start);
     const read = disk.read(file, start, window);
@@ -135,7 +135,7 @@ function withoutTrailingZeros(disk: Disk, file: DiskFile, sizeBytes: number): nu
  */
 function lastUsed(disk: Disk, window: Uint8Array, end: number): number {
   let used = end;
-  for (let start = 0; used - start > 1; ) {
+  for (let start = 0; used - start > 1;) {
     const middle = (start + used) >> 1;
     if (disk.zeros(window.subarray(middle, used))) used = middle;
     else start = middle;

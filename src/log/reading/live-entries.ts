@@ -133,7 +133,7 @@ function copyEntries(sources: readonly Source[], { views, onRead }: LiveCopy): v
 function enqueue(queue: Source[], source: Source): void {
   if (!source.cursor.isValid || isMark(source.cursor.key)) return;
   let low = 0;
-  for (let high = queue.length; low < high; ) {
+  for (let high = queue.length; low < high;) {
     const middle = (low + high) >> 1;
     if (queue[middle]!.cursor.key.compare(source.cursor.key) > 0) low = middle + 1;
     else high = middle;
@@ -158,7 +158,7 @@ function entriesToKeep(all: readonly Source[], views: readonly SortedView[], sou
     ),
   );
   // A dead entry stays only if it has to hide one that is kept for another view.
-  for (let count = 0; count < kept.length; ) {
+  for (let count = 0; count < kept.length;) {
     count = kept.length;
     for (const [view, winner] of winners.entries())
       if (winner !== undefined && !kept.includes(winner) && newestOf(kept, view) !== undefined) kept.push(winner);

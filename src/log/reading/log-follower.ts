@@ -156,7 +156,7 @@ export class LogFollower {
 
   /** Yields the whole frames from the current position on, and advances the position. */
   *#frames(segment: NumberedFile): Generator<[SegmentWalk, Frame], void> {
-    for (let wantedBytes = windowBytes; ; ) {
+    for (let wantedBytes = windowBytes; ;) {
       const bytes = this.#read(segment, wantedBytes);
       const text = { bytes, length: bytes.length, sizeBytes: bytes.length };
       const walk = new SegmentWalk(this.#disk, this.#salt, segment.number, text);

@@ -60,7 +60,7 @@ export function checkSortedFile(
   try {
     const sizeBytes = withLogErrors(() => file.sizeBytes);
     const steps = sortedCheckSteps(disk, id, sizeBytes, windowsOf(diskWindowBytes));
-    for (let step = steps.next(); ; ) {
+    for (let step = steps.next(); ;) {
       if (step.done === true) return step.value;
       const { offset, bytes } = step.value;
       const content = new Uint8Array(bytes);

@@ -50,7 +50,7 @@ export class KeyBytes {
     if (!beyondAscii.test(narrow)) return narrow;
     let text = "";
     let units: number[] = [];
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const first = bytes[at++]!;
       if (first < 0x80) units.push(first);
       else if (first < 0xe0) units.push(((first & 0x1f) << 6) | (bytes[at++]! & 0x3f));

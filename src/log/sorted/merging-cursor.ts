@@ -71,7 +71,7 @@ export class MergingCursor<Source extends BlockSource> {
 
   #siftDown(from: number): void {
     const heap = this.#heap;
-    for (let at = from; 2 * at + 1 < heap.length; ) {
+    for (let at = from; 2 * at + 1 < heap.length;) {
       let child = 2 * at + 1;
       if (child + 1 < heap.length && this.#isBefore(heap[child + 1]!, heap[child]!)) child++;
       const parent = heap[at]!;

@@ -21,15 +21,7 @@ import { answerMs as hintMs, hintTableError, rowsIfThere } from "./hint-tables.t
  * - "committed": it may write.
  */
 export type DeploymentStage =
-  | "loading"
-  | "loaded"
-  | "vacant"
-  | "locking"
-  | "settling"
-  | "settled"
-  | "pausing"
-  | "prepared"
-  | "committed";
+  "loading" | "loaded" | "vacant" | "locking" | "settling" | "settled" | "pausing" | "prepared" | "committed";
 
 /** What a machine says about itself. The lists have indexes of parts. */
 export interface MachineState {

@@ -70,7 +70,7 @@ export async function followLog(
         });
     }
   };
-  for (let isTaken = false; !isTaken; ) {
+  for (let isTaken = false; !isTaken;) {
     // The rounds go on during a pruning, because a standby has to keep watching the owner.
     const reads = ((await writer.fetch?.()) ?? true) && pruning === undefined;
     const beganMs = nowMs();

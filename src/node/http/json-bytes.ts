@@ -31,7 +31,7 @@ class ChunkedJson {
 
   #writeString(text: string): void {
     this.#append('"');
-    for (let start = 0; start < text.length; ) {
+    for (let start = 0; start < text.length;) {
       const splitsPair = (text.codePointAt(start + chunkLength - 1) ?? 0) > 0xffff;
       const end = start + chunkLength + (splitsPair ? 1 : 0);
       this.#append(JSON.stringify(text.slice(start, end)).slice(1, -1));

@@ -26,8 +26,7 @@ export interface MergeReply {
 
 /** The fields of an error, which would lose them and its class in a message. */
 export type MergeFailure =
-  | Pick<DiskError, "code" | "operation" | "path">
-  | Pick<MaceKenError, "code" | "message" | "details" | "remedy">;
+  Pick<DiskError, "code" | "operation" | "path"> | Pick<MaceKenError, "code" | "message" | "details" | "remedy">;
 
 /** Throws any other error again, because it is a bug. */
 export function encodeMergeFailure(error: unknown): MergeFailure {

@@ -102,10 +102,10 @@ export interface CommandRow<Target, Args, Result, Node = MergedNode> {
   answer(node: Target, args: Args): Result;
   /** Combines the answers of one or more parts, given in the order of the parts. Absent if the answer is about one part. */
   merge?(
-    answers: readonly PartAnswer<Awaited<Result>>[],
+    answers: readonly PartAnswer<Awaited<NoInfer<Result>>>[],
     args: Args,
     node: Node,
-  ): Awaited<Result> | Promise<Awaited<Result>>;
+  ): Awaited<NoInfer<Result>> | Promise<Awaited<NoInfer<Result>>>;
   /** The dashboard sends this command to all parts. It sends other commands to the part that the page shows. */
   readonly isBroadcast?: true;
   /** Only in a listing (listing.ts): the field of the answer that holds the entries of a page. */

@@ -11,7 +11,16 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { inSlices } from "../process/slices.ts";
-import { exactly, listOf, type NodeWriter, optional, type PurgedFiles, text, writes } from "./command-row.ts";
+import {
+  exactly,
+  listOf,
+  type NodeWriter,
+  optional,
+  type PartAnswer,
+  type PurgedFiles,
+  text,
+  writes,
+} from "./command-row.ts";
 import { mergeKept } from "../../observe/kept-copies.ts";
 
 export interface SortedSize {
@@ -46,7 +55,7 @@ const keepResultMs = 60_000;
 const jobs = new Map<string, Job>();
 
 const job = optional(text);
-const merge = (answers: readonly { readonly answer: SortedAnswer }[]): SortedAnswer =>
+const merge = (answers: readonly PartAnswer<SortedAnswer>[]): SortedAnswer =>
   merged(
     answers.map(({ answer }) => answer),
     { kept: mergeKept },

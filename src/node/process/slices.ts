@@ -36,7 +36,7 @@ export async function inBatches<T>(
   run: (batch: T[]) => Promise<boolean | void>,
 ): Promise<boolean> {
   let count = minBatch;
-  for (let at = 0; at < items.length; ) {
+  for (let at = 0; at < items.length;) {
     const beganMs = performance.now();
     const batch = items.slice(at, at + count);
     at += batch.length;

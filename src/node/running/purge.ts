@@ -198,7 +198,7 @@ async function mergeAll(
     const writer = new SortedFileWriter(disk, file, into.salt);
     const merge = { files: [flushed, ...files], dropsTombstones: true, isExpired: findsExpired(state) };
     const steps = mergeSteps(disk, directory, merge, writer);
-    for (let storedBytes = 0; withLogErrors(() => steps.next()).done !== true; ) {
+    for (let storedBytes = 0; withLogErrors(() => steps.next()).done !== true;) {
       if (writer.writtenBytes - storedBytes < maxUnstoredBytes) continue;
       storedBytes = writer.writtenBytes;
       await store();

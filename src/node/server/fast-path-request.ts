@@ -54,7 +54,7 @@ export function readFastPathRequest(data: Buffer, maxHeadBytes: number): FastPat
   const headEnd = text.indexOf("\r\n\r\n") + 4;
   const urlEnd = text.indexOf("\r\n") - afterUrl;
   const values: (string | undefined)[] = [...noValues];
-  for (let at = urlEnd + afterUrl + 2; at < headEnd - 2; ) {
+  for (let at = urlEnd + afterUrl + 2; at < headEnd - 2;) {
     const colon = text.indexOf(":", at);
     const end = text.indexOf("\r\n", colon);
     const position = indexOfHeader(text, at, colon - at);

@@ -91,7 +91,7 @@ export class Scrubber {
       const file = await open(path, "r");
       try {
         const steps = sortedCheckSteps(this.#disk, id, (await file.stat()).size, windowsOf(windowBytes));
-        for (let step = steps.next(); ; ) {
+        for (let step = steps.next(); ;) {
           if (step.done === true) return step.value.damage[0]?.error;
           await delay(this.#pace.pauseMs, undefined, { ref: false });
           if (!this.#isWanted(id)) return "unknown";

@@ -10,7 +10,7 @@ const maxTypedLength = 16 * maxKeyLength;
 /** Splits a path at its slashes, and removes the quotes of `formatName`. */
 export function typedSegments(typed: string): string[] {
   const segments: string[] = [];
-  for (let at = 0; at <= typed.length; ) {
+  for (let at = 0; at <= typed.length;) {
     quoted.lastIndex = at;
     const head = quoted.exec(typed)?.[0] ?? "";
     const slash = typed.indexOf("/", at + head.length);

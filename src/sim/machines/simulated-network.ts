@@ -351,7 +351,7 @@ export class SimulatedNetwork {
       if (!end.isClosed) this.#read(end, bytes);
       return;
     }
-    for (let at = 0; at < bytes.length && !end.isClosed && !end.listener.isDead; ) {
+    for (let at = 0; at < bytes.length && !end.isClosed && !end.listener.isDead;) {
       const length = 1 + this.#timeline.choices.choose(maxReadBytes, "read size");
       this.#read(end, bytes.subarray(at, at + length));
       at += length;
@@ -417,7 +417,7 @@ export class SimulatedNetwork {
       const reader = each.other;
       const kept = choices.choose(stream.bytes + 1, "kept at a reset");
       const left: Uint8Array[] = [];
-      for (let sum = 0; stream.chunks.length > 0; ) {
+      for (let sum = 0; stream.chunks.length > 0;) {
         const chunk = stream.chunks.shift();
         if (chunk === undefined || sum >= kept) continue;
         left.push(chunk.subarray(0, kept - sum));

@@ -83,7 +83,7 @@ function keptRanges(position: number, length: number, kept: Exclude<Kept, false>
   if (kept === true) return [[0, length]];
   if ("firstBytes" in kept) return [[0, Math.min(kept.firstBytes, length)]];
   const ranges: [number, number][] = [];
-  for (let start = 0; start < length; ) {
+  for (let start = 0; start < length;) {
     const sector = Math.floor((position + start) / sectorBytes);
     const end = Math.min(length, (sector + 1) * sectorBytes - position);
     if (kept.sectors(sector)) ranges.push([start, end]);

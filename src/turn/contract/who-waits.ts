@@ -14,7 +14,7 @@ type Link = Waiter & Partial<Frame>;
 /** The first waiter of the promise, the first one of what that settles, and so on outwards. */
 function waitersAbove(promise: DurablePromise): Link[] {
   const waiters: Link[] = [];
-  for (let at: DurablePromise | undefined = promise; at !== undefined; ) {
+  for (let at: DurablePromise | undefined = promise; at !== undefined;) {
     const waiter = firstWaiterOf(at) as Link | undefined;
     if (waiter === undefined) break;
     // Functions may wait for each other in a cycle, which sooner or later leads back to the waiter in the middle (Floyd).

@@ -59,7 +59,7 @@ function decodeStub(value: Uint8Array): StubLetter {
 
 /** The stubs of one message with numbers above `after`, in their order. It skips damaged blocks. Errors: those of the disk. */
 export function* stubsOnDisk(store: SortedStore, tag: string, after = -1): Iterable<StubLetter> {
-  for (let from = tag + fixedWidth(after + 1); ; ) {
+  for (let from = tag + fixedWidth(after + 1); ;) {
     const entries = store.scan({ from, below: tag + afterAll }, () => {});
     const page = takeFirst(entries, pageEntries);
     for (const [, value] of page) yield decodeStub(value);

@@ -11,13 +11,7 @@ import { joinKinds } from "./plan.ts";
 
 type Kind = (typeof joinKinds)[number];
 type CleanUp =
-  | "at once"
-  | "later"
-  | "sent before"
-  | "in a nested join"
-  | "with a time limit"
-  | "beside a slow one"
-  | "goes on";
+  "at once" | "later" | "sent before" | "in a nested join" | "with a time limit" | "beside a slow one" | "goes on";
 
 const key = "carts.--1";
 const hour = 3_600_000;

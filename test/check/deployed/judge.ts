@@ -146,7 +146,7 @@ function runAtRandom(pair: VersionPair, changed: readonly NodeName[], random: Ra
   const shop = new RealShop(pair);
   const goal = pair.rollback && random.chance(50) ? 2 : 1;
   const taken: string[] = [];
-  for (let retries = 0; ; ) {
+  for (let retries = 0; ;) {
     assert.ok(taken.length < 300, `the real run does not end: ${taken.slice(0, 40)}`);
     const possible = shop.possible();
     for (const name of changed) if (shop.starts[name] < goal) possible.set(`start ${name}`, () => shop.deploy(name));

@@ -424,7 +424,7 @@ class Soak implements SoakResult {
   }
 
   async #eventually<T>(find: () => Promise<T | undefined>): Promise<T | undefined> {
-    for (const untilMs = performance.now() + settleMs; performance.now() < untilMs && !this.#hasFailed; ) {
+    for (const untilMs = performance.now() + settleMs; performance.now() < untilMs && !this.#hasFailed;) {
       const found = await find();
       if (found !== undefined) return found;
       await delay(1_000);

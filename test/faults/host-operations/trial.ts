@@ -126,7 +126,7 @@ async function load(
       for (let i = 0; i < linesPerRun / clients; i++) {
         const line = `${run}-${client}-${i}`;
         asked.push(line);
-        for (const until = performance.now() + patienceMs; performance.now() < until && isAlive(node); ) {
+        for (const until = performance.now() + patienceMs; performance.now() < until && isAlive(node);) {
           const number = await enter(url, line);
           if (number !== undefined) {
             told.set(line, number);

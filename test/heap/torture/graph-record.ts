@@ -7,18 +7,7 @@ import { types } from "node:util";
 import { wasTurned } from "./prototypes.ts";
 
 export type KindOfPick =
-  | "o"
-  | "lit"
-  | "arr"
-  | "map"
-  | "set"
-  | "date"
-  | "re"
-  | "bytes"
-  | "view"
-  | "inst"
-  | "err"
-  | "any";
+  "o" | "lit" | "arr" | "map" | "set" | "date" | "re" | "bytes" | "view" | "inst" | "err" | "any";
 const kinds: readonly KindOfPick[] = [
   "o",
   "lit",

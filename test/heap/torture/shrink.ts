@@ -16,7 +16,7 @@ export function shrink(program: Program, failure: Failure, runsMax = 3000): Prog
   });
 
   fails({ ...best, turns: best.turns.slice(0, failure.turn + 1) });
-  for (let before = -1; before !== sizeOf(best); ) {
+  for (let before = -1; before !== sizeOf(best);) {
     before = sizeOf(best);
     for (let at = best.turns.length - 1; at > 0; at--) fails({ ...best, turns: best.turns.filter((_, i) => i !== at) });
     for (let at = 0; at < best.turns.length; at++) {

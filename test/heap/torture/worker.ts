@@ -9,8 +9,7 @@ import { runProgram } from "./run-program.ts";
 import { lowerClasses } from "./side.ts";
 
 export type Report =
-  | { readonly done: number }
-  | { readonly failed: number; readonly kind: string; readonly text?: string };
+  { readonly done: number } | { readonly failed: number; readonly kind: string; readonly text?: string };
 
 const [seed = 0, from = 0, to = 0, step = 1] = process.argv.slice(2, 6).map(Number);
 const features = readFeatures(process.argv[6]);

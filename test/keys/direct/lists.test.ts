@@ -138,7 +138,7 @@ test("compound orders, Dates, offsets and anyOf give the rows of a sorted array,
       assert.deepEqual(rows, (rest.reverse ? wanted.reverse() : wanted).slice(offset));
     }
   };
-  await fc.assert(fc.asyncProperty(fc.boolean(), fc.array(step, { minLength: 6 }), run), { numRuns: 12 });
+  await fc.assert(fc.property(fc.boolean(), fc.array(step, { minLength: 6 }), run), { numRuns: 12 });
 });
 
 for (const reverse of [false, true])

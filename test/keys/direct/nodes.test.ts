@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { context, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
+import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace";
 import { app, direct, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { startSystem } from "#maceken/testing/testing.js";
@@ -42,7 +42,7 @@ test("a live join runs again when a key changes that it has called, and for no o
 
 test("a trace has one span for each writing call, however often the turn has run, and counts the reads", async (t) => {
   const exporter = new InMemorySpanExporter();
-  trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
+  trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
   context.setGlobalContextManager(new AsyncLocalStorageContextManager());
   t.after(() => [trace.disable(), context.disable()]);
   const { run } = await startReal();

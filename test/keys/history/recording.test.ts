@@ -37,7 +37,7 @@ test("an order shows its steps, their failed tries, its changes and its present 
 test("pages of turns join without a gap, and bad questions are refused", async () => {
   for (let count = 0; count < 5; count++) await order("pages").set({ status: count });
   let all: string[] = [];
-  for (let before: string | null | undefined; before !== null; ) {
+  for (let before: string | null | undefined; before !== null;) {
     all = [...(await lines("orders/pages", { limit: 2, before })), ...all];
     before = (await read("orders/pages", { limit: 2, before })).next;
   }

@@ -70,7 +70,7 @@ test("a path does not give a secret away", () => {
   );
 });
 
-test("a copy has at most 1 KiB, and is exact unless it says that it is cut", () => {
+test("a copy has at most 1 KiB, and is exact unless it says that it is cut", async () => {
   const values = fc.array(fc.jsonValue({ stringUnit: "binary" }), { size: "medium" });
   const property = fc.property(values, (value) => {
     const copy = new BoundedCopy(value, () => false);
@@ -78,7 +78,7 @@ test("a copy has at most 1 KiB, and is exact unless it says that it is cut", () 
     assert.ok(Buffer.byteLength(text) <= 1024);
     assert.ok(copy.isCut ? Buffer.byteLength(whole) > 900 : text === whole);
   });
-  fc.assert(property, { seed: firstSeedOf(1), numRuns: 60 });
+  await fc.assert(property, { seed: firstSeedOf(1), numRuns: 60 });
 });
 
 test("an object that is used as a queue has its names listed only when the remembered ones are used up", () => {

@@ -83,7 +83,7 @@ test("the backlog dates a refused call from its first refusal", async () => {
 test("operators list, count, drop and erase the letters whose stubs are on disk", async () => {
   const { shop, ask, paid } = shopOf([...idsOf(30), ...idsOf(30, "r")]);
   const listed = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await ask("dead ls", { after: listed.at(-1)?.id, peer: "node" }, 7);
     listed.push(...page.letters);
     ({ more } = page);

@@ -78,13 +78,16 @@ const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 
 const firstSeed = firstSeedOf(2 * effort);
 for (let seed = firstSeed; seed < firstSeed + 2 * effort; seed++)
-  test(`lists equal the model while keys sleep at random, with seed ${seed}`, () => {
+  test(`lists equal the model while keys sleep at random, with seed ${seed}`, async () => {
     let sleepsNow = false;
     let version = 1;
     let edition: Edition & { readonly entry: Entry } = { entry: byRank };
     const node = new Depot(edition, { sleepsNow: () => sleepsNow, audit: "off" });
     const model = new Map<string, ItemData>();
-    for (const { action, owner, id, fields, extra, sleeps, tag, bounds } of fc.sample(step, { seed, numRuns: 150 })) {
+    for (const { action, owner, id, fields, extra, sleeps, tag, bounds } of await fc.sample(step, {
+      seed,
+      numRuns: 150,
+    })) {
       const name = itemName(owner, id);
       sleepsNow = sleeps;
       // A file that is being written stays unlisted over the next steps, which use its keys.

@@ -9,8 +9,8 @@ import fc from "../../lib/fast-check.ts";
 
 const intervalMs = 10;
 
-test("verdicts come after the timeout and at most two intervals later, once in a silence; one question after an interval", () => {
-  fc.assert(
+test("verdicts come after the timeout and at most two intervals later, once in a silence; one question after an interval", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 60 }),
       fc.array(fc.integer({ min: 0, max: 500 }), { maxLength: 12 }),

@@ -17,8 +17,8 @@ test("the key of a name is the first half of its SHA-256", () => {
   for (const value of ["", "E3b0c44298fc1c149afbf4c8996fb924", `${keyOf("")}0`, 1]) assert.ok(!isKey(value));
 });
 
-test("between, distances and steps are those of numbers modulo 2^128", () => {
-  fc.assert(
+test("between, distances and steps are those of numbers modulo 2^128", async () => {
+  await fc.assert(
     fc.property(keys, keys, keys, (a, b, c) => {
       const steps = (valueOf(b) - valueOf(a) + ring) % ring;
       assert.equal(clockwise(a, b), steps);

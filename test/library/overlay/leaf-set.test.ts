@@ -12,8 +12,8 @@ import { script, Scripted } from "../../lib/services.ts";
 
 const place = (name: string): Place => ({ key: keyOf(name), ref: ref<object>(`${name}/overlay`) });
 
-test("the nearest on either side, whatever came when and went", () => {
-  fc.assert(
+test("the nearest on either side, whatever came when and went", async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.integer({ min: 0, max: 99 }), { minLength: 1, maxLength: 40 }),
       fc.integer({ min: 1, max: 5 }),

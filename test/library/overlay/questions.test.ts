@@ -11,7 +11,7 @@ import { script, Scripted } from "../../lib/services.ts";
 
 /** Sends to a node until not even the shortest message fits. */
 const fill = script((_, other: string) => {
-  for (let length = 64_000; length >= 1; ) {
+  for (let length = 64_000; length >= 1;) {
     try {
       ref<Scripted>(`${other}/talker`).run(ignore, "x".repeat(length));
     } catch {

@@ -7,8 +7,8 @@ import fc from "../../lib/fast-check.ts";
 
 const place = (name: string): Place => ({ key: keyOf(name), ref: ref<object>(`${name}/overlay`) });
 
-test("leads to a node with more digits in common whenever there is one, and rows are of use to who is asked for them", () => {
-  fc.assert(
+test("leads to a node with more digits in common whenever there is one, and rows are of use to who is asked for them", async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.integer({ min: 0, max: 999 }), { minLength: 1, maxLength: 60 }),
       fc.array(fc.integer({ min: 0, max: 60 })),

@@ -20,16 +20,7 @@ export type What =
   | ("answered" | "ordered" | "dropped");
 
 export type TaskKind =
-  | "job"
-  | "message"
-  | "timer"
-  | "send"
-  | "helper"
-  | "sync"
-  | "direct"
-  | "effect"
-  | "sleep"
-  | "limit";
+  "job" | "message" | "timer" | "send" | "helper" | "sync" | "direct" | "effect" | "sleep" | "limit";
 
 export interface ErrorFacts {
   /** The code of a MaceKenError, and otherwise the class. */

@@ -42,12 +42,7 @@ export const joins = ["all", "race", "any", "allSettled"] as const;
 
 /** An expression that can be awaited. "kept" is the promise of the method's last step "keep". */
 export type Wait =
-  | Message
-  | Effect
-  | Helper
-  | { readonly op: "kept" }
-  | { readonly op: "sleep"; readonly ms: number }
-  | Join;
+  Message | Effect | Helper | { readonly op: "kept" } | { readonly op: "sleep"; readonly ms: number } | Join;
 
 export type Join =
   | { readonly op: "within"; readonly ms: number; readonly of: readonly [Wait] }

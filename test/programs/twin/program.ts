@@ -45,17 +45,7 @@ export type Change =
 
 /** Work that outlasts the turn. A `job` is a suspended call, and an `alarm` a timer with a name. */
 export type Work =
-  | "effect"
-  | "tell"
-  | "send"
-  | "timer"
-  | "alarm"
-  | "stop"
-  | "job"
-  | "release"
-  | "cancel"
-  | "end"
-  | "erase";
+  "effect" | "tell" | "send" | "timer" | "alarm" | "stop" | "job" | "release" | "cancel" | "end" | "erase";
 
 /** Reads, calls and control flow (interpreter.ts). */
 export type Control =

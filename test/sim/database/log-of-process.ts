@@ -48,7 +48,7 @@ export class LogOfProcess implements ReplicatedLog {
   }
 
   async own(load: () => LoadingProcess): Promise<FollowedNode | undefined> {
-    for (let again: StartAgain["options"] = {}; ; ) {
+    for (let again: StartAgain["options"] = {}; ;) {
       try {
         const standby = await this.#find(again);
         const loaded = (await standby.begin(() => {})) ? await this.#take(standby, load()) : undefined;
