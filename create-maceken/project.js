@@ -88,7 +88,7 @@ function copyFiles(here, folder, framework) {
   const copy = (from, to = "") => copyTree(join(here, from), join(folder, to));
   if (framework === undefined) copy("template");
   else {
-    for (const name of ["AGENTS.md", "gitignore", "run-tests.js", "tsconfig.json"]) copy(`template/${name}`, name);
+    for (const name of ["AGENTS.md", "gitignore", "tsconfig.json"]) copy(`template/${name}`, name);
     if (otherApps.includes(framework))
       for (const name of ["dev.js", "upgrade-check.js"]) copy(`with/shared/${name}`, name);
     else copy("with/shared");

@@ -227,7 +227,7 @@ async function buildDashboard() {
   for (const folder of ["node/http", "bundle"]) writeFileSync(join(dist, folder, "dashboard.html"), page);
 }
 
-/** Flat, so that files which are found by their place (the loader's hooks, package.json two folders up) are found in both builds. */
+/** Flat, so that files which are found by their place (the compiler, package.json two folders up) are found in both builds. */
 async function bundle() {
   const outdir = join(dist, "bundle");
   rmSync(outdir, { recursive: true, force: true });

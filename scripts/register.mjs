@@ -17,17 +17,9 @@ const entries = {
 const urls = Object.fromEntries(
   Object.entries(entries).map(([name, path]) => [name, new URL(path, import.meta.url).href]),
 );
-const hooks = `const urls = ${JSON.stringify(urls)};
-export const resolve = (specifier, context, next) => next(urls[specifier] ?? specifier, context);`;
-// Node asks each hook about each module that is loaded later, on Node 20 in another thread: the library comes first.
+// Node asks each hook about each module that is loaded later, so the library comes first.
 await import("../dist/node/register.js");
-if (Module.registerHooks === undefined) Module.register(`data:text/javascript,${encodeURIComponent(hooks)}`);
-else {
-  // Unlike those of Node 20, these hooks also see `require`, which takes no URL.
-  const resolve = (specifier, context, next) =>
-    next(
-      Object.hasOwn(urls, specifier) && [...context.conditions].includes("import") ? urls[specifier] : specifier,
-      context,
-    );
-  Module.registerHooks({ resolve });
-}
+// The hook also sees `require`, which takes no URL.
+const resolve = (specifier, context, next) =>
+  next(Object.hasOwn(urls, specifier) && context.conditions.includes("import") ? urls[specifier] : specifier, context);
+Module.registerHooks({ resolve });

@@ -12,9 +12,9 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 // No dependency needs its scripts, and the build follows below.
 const installCommand = "npm ci --include=dev --include=optional --ignore-scripts --no-dry-run --loglevel=error";
 
-// The supported versions are those that can `require` an ES module.
-if (process.features.require_module !== true)
-  fail(`MaceKen needs Node ${readJson("package.json").engines.node}, and this is ${process.version}.`);
+const { engines } = readJson("package.json");
+if (Number.parseInt(process.versions.node, 10) < Number(/\d+/.exec(engines.node)[0]))
+  fail(`MaceKen needs Node ${engines.node}, and this is ${process.version}.`);
 // The lock is not in node_modules, which `npm ci` empties.
 await waitForLock(join(root, "build/set-up.lock"), "another command that installs or builds");
 const reason = reasonToInstall();

@@ -3,7 +3,6 @@ import { spawnSync } from "node:child_process";
 import { runCalmly } from "./runner/calm-run.mjs";
 import { filesForChanges } from "./runner/changes.mjs";
 import { printRecord, runRecorded } from "./runner/long-run.mjs";
-import { runOnNodes, supportedNodes } from "./runner/nodes.mjs";
 import { groupsOf, TestProcesses } from "./runner/processes.mjs";
 import { fail, root } from "./runner/repository.mjs";
 import { filesOfTier, findTestFiles, isLong, quickGroups } from "./runner/test-files.mjs";
@@ -22,7 +21,6 @@ instead.
   --skip-tier NAMES   not the files of these tiers, such as ci or quick,core
   --short, --long     only the short files, or only those called *.long.test.ts
   --name TEXT         only tests whose title contains the text, in any case. Alone, it searches the short files
-  --node VERSIONS     run on these major versions of Node, such as 24 or 22,26; "all" is ${supportedNodes}
   --verbose           print each test and its output, as for a single file or with --name
   --times             print the processor time and wall time of each test process, and the budget of the tier quick
   --list              print the chosen files, and run nothing
@@ -39,8 +37,7 @@ the others.
   --again             also run the chosen files that have passed
   --report            print the table of the record, and run nothing
 
-Other options are passed to Node. MACEKEN_SEED=7 gives random tests another seed, and MACEKEN_EFFORT=20 makes them look longer.
-Node 24, for example, is $MACEKEN_NODE_24, or the Node that runs this command. Otherwise micromamba installs it from conda-forge.`;
+Other options are passed to Node. MACEKEN_SEED=7 gives random tests another seed, and MACEKEN_EFFORT=20 makes them look longer.`;
 
 const { words, nodeOptions, given } = readArguments(process.argv.slice(2));
 if (given.help) {
@@ -53,11 +50,6 @@ const isPartial = given.name !== undefined || isDebugged || nodeOptions.some((op
 const isRecorded = given.tier === "long" && !isPartial;
 if ((given.again || given.report) && !isRecorded)
   fail("--again and --report need --tier long, and no option that runs only some tests of a file");
-if (given.node !== undefined) {
-  // Before Node is installed into node_modules, which an installation of the dependencies would empty.
-  setUp();
-  process.exit(runOnNodes(given.node, argumentsWithoutNode()));
-}
 
 const all = findTestFiles();
 const isChosenByHand = words.length > 0 || ["short", "long", "name", "changed"].some((option) => option in given);
@@ -81,20 +73,13 @@ else {
 function readArguments(args) {
   const read = { words: [], nodeOptions: [], given: {} };
   for (let arg = args.shift(); arg !== undefined; arg = args.shift()) {
-    const [, option, value] = /^--(name|tier|skip-tier|node|changed)(?:=(.*))?$/s.exec(arg) ?? [];
+    const [, option, value] = /^--(name|tier|skip-tier|changed)(?:=(.*))?$/s.exec(arg) ?? [];
     if (option === "changed") read.given.changed = value ?? (/^[^-]/.test(args[0] ?? "") ? args.shift() : "HEAD");
     else if (option !== undefined) read.given[option] = value ?? args.shift() ?? fail(`--${option} takes a value`);
     else if (/^--(?:short|long|times|verbose|list|again|report|help)$/.test(arg)) read.given[arg.slice(2)] = true;
     else (arg.startsWith("-") ? read.nodeOptions : read.words).push(arg);
   }
   return read;
-}
-
-function argumentsWithoutNode() {
-  const others = Object.entries(given)
-    .filter(([option]) => option !== "node")
-    .map(([option, value]) => (value === true ? `--${option}` : `--${option}=${value}`));
-  return [...words, ...nodeOptions, ...others];
 }
 
 function setUp() {

@@ -17,7 +17,7 @@
 # is left of it after 200 MiB: threads, buffers and connections need memory
 # outside the heap.
 
-FROM node:22-slim
+FROM node:26-slim
 WORKDIR /app
 COPY . .
 # `maceken compile` makes the first start of each container two to four times

@@ -1,4 +1,4 @@
-// The reporter of `npm test -- --name TEXT`: Node's own, without the tests that do not match, which Node 20 lists as skipped. None is a failure.
+// The reporter of `npm test -- --name TEXT`: Node's own, without the suites in which no test matches. No match at all is a failure.
 import { Readable } from "node:stream";
 import { spec } from "node:test/reporters";
 

@@ -1,4 +1,4 @@
-// Finds the test files, and applies the tables of tiers.mjs to them. Node 20's runner takes no patterns, so the files are listed here.
+// Finds the test files, and applies the tables of tiers.mjs to them.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { quick, tiers } from "../tiers.mjs";

@@ -102,7 +102,7 @@ function fail(scope: UsingScope, reason: unknown): void {
       });
 }
 
-/** Node 24 has this class. A polyfill may add it at any time. */
+/** Not every browser has this class. A polyfill may add it at any time. */
 function suppressedErrorClass(): (new (error: unknown, suppressed: unknown) => Error) | undefined {
   return (globalThis as { SuppressedError?: new (error: unknown, suppressed: unknown) => Error }).SuppressedError;
 }
@@ -143,7 +143,7 @@ class Disposal implements Waiter {
 registerClass(UsingScope, "maceken#UsingScope");
 registerClass(Disposal, "maceken#Disposal");
 
-/** Lets a version of Node without SuppressedError load the instances that a later one has stored. */
+/** Stands for SuppressedError in an engine that lacks it. */
 class StoredSuppressedError extends Error {
   override get name(): string {
     return "SuppressedError";

@@ -12,8 +12,8 @@ export interface AsyncContext {
 let empty: AsyncContext = { run: (action) => action() };
 let copyPresent = (): AsyncContext | undefined => undefined;
 
-/** Installs the platform's contexts. `copy` captures the present context, and returns undefined if that is empty. */
-export function installContexts(emptyContext: AsyncContext, copy: () => AsyncContext | undefined): void {
+/** Installs the platform's contexts. `copy` captures the present context. */
+export function installContexts(emptyContext: AsyncContext, copy: () => AsyncContext): void {
   empty = emptyContext;
   copyPresent = copy;
 }

@@ -26,8 +26,7 @@ export function mix(x: number): number {
 /**
  * A 128-bit hash of text, after MurmurHash3's x86_128 (Austin Appleby, public domain) but over UTF-16 code units. It
  * distinguishes contents and detects damage. It does not protect against attackers, and need not: anyone who can write
- * to the cache can run code anyway. node:crypto is not used, because loading it costs 6 ms at every start, in each of
- * two threads on Node 20.
+ * to the cache can run code anyway. node:crypto is not used, because loading it costs 6 ms at every start.
  */
 export function contentHash(text: string): string {
   const c1 = 0x239b961b;
@@ -83,7 +82,7 @@ function hex(value: number): string {
 /** The sums are global, because the loader may run in a bundle with its own copy of this file. */
 const loadedCodeSum: unique symbol = Symbol.for("maceken.loadedCode");
 const loadedHelpersSum: unique symbol = Symbol.for("maceken.loadedHelpers");
-const globals = globalThis as { [loadedCodeSum]?: number; [loadedHelpersSum]?: BigUint64Array };
+const globals = globalThis as { [loadedCodeSum]?: number; [loadedHelpersSum]?: bigint };
 
 /** Adds the text of a module, or a hash of that text, to `hashOfLoadedCode`, and returns its hash. The order of the calls does not matter. */
 export function noteLoadedCode(text: string): number {
@@ -96,21 +95,12 @@ export function hashOfLoadedCode(): number {
   return globals[loadedCodeSum] ?? 0;
 }
 
-/** The main thread and the thread of the loader's hooks call this with the same 8 bytes, so that they have one sum. */
-export function sumLoadedHelpersIn(memory: SharedArrayBuffer): void {
-  globals[loadedHelpersSum] = new BigUint64Array(memory);
-}
-
 /** Like `noteLoadedCode`, for a *helper module*: one of a package, or one that does not import maceken. */
 export function noteLoadedHelper(text: string): void {
-  Atomics.add(sumOfHelpers(), 0, BigInt(`0x${contentHash(text).slice(0, 16)}`));
+  const hash = BigInt(`0x${contentHash(text).slice(0, 16)}`);
+  globals[loadedHelpersSum] = BigInt.asUintN(64, (globals[loadedHelpersSum] ?? 0n) + hash);
 }
 
 export function hashOfLoadedHelpers(): string {
-  return String(Atomics.load(sumOfHelpers(), 0));
-}
-
-function sumOfHelpers(): BigUint64Array {
-  globals[loadedHelpersSum] ??= new BigUint64Array(1);
-  return globals[loadedHelpersSum];
+  return String(globals[loadedHelpersSum] ?? 0n);
 }

@@ -5,13 +5,14 @@
  * names one of our files instead of the cause.
  */
 import { loadWithCodeCache } from "../compile/loader/code-cache.ts";
+import { whyNodeIsTooOld } from "../compile/loader/node-version.ts";
 
-if (process.features.require_module) {
+const refusal = whyNodeIsTooOld();
+if (refusal === undefined) {
   // Other commands write no cache, and should not create its folder.
   if (["run", "compile"].includes(process.argv[2] ?? "")) loadWithCodeCache();
   await import("./main.ts");
 } else {
-  const needed = "Node.js 20.19 or later, but not 21 or 22.0 to 22.11";
-  console.error(`maceken needs ${needed}. This is ${process.version} (${process.execPath}).`);
+  console.error(refusal);
   process.exitCode = 1;
 }

@@ -26,7 +26,7 @@ const typeNames: ReadonlySet<string> = new Set([
 
 /** The remedy for a process that meets a value of Temporal and has no Temporal. */
 export const temporalRemedy =
-  "Run it with Node 26 or later, or install a polyfill as the global Temporal in a module that the app imports.";
+  "Run it with a build of Node that has Temporal, or install a polyfill as the global Temporal in a module that the app imports.";
 
 /** Whether this is the name of one of the types, such as `Temporal.PlainDate`. */
 export function isTemporalName(name: string): boolean {

@@ -32,24 +32,6 @@ export function withoutPreloads<T>(start: (execArgv: string[]) => T): T {
   }
 }
 
-/**
- * Calls `register`, which may start Node's thread for module hooks. That thread runs the modules of `--require`. It has no
- * options, but Node creates it with an ordinary object, which can inherit `execArgv`.
- */
-export function registerWithoutPreloads(register: () => void): void {
-  const requires = allOptions().some((option) => /^(?:-r|--require)/.test(option[0]!) && isPreload(option));
-  // A thread with its own `execArgv` would load modules without the limits of the permission model.
-  if (!requires || "permission" in process) return register();
-  withoutPreloads((execArgv) => {
-    Reflect.defineProperty(Object.prototype, "execArgv", { value: execArgv, configurable: true, writable: true });
-    try {
-      register();
-    } finally {
-      Reflect.deleteProperty(Object.prototype, "execArgv");
-    }
-  });
-}
-
 function isForResolution(option: NodeOption): boolean {
   return loadsModule.test(option[0]!) ? !isPreload(option) : changesResolution.test(option[0]!);
 }

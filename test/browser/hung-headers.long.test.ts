@@ -28,7 +28,7 @@ describe("A function for headers that hangs", { concurrency: true }, () => {
 
   it("may still return after it was called again", async () => {
     const logins: (string | Promise<string>)[] = ["ann1", hung, hung];
-    logins.splice(
+    void logins.splice(
       1,
       0,
       until("the second call", () => logins.length === 1).then(() => "ann2"),

@@ -395,7 +395,7 @@ describe("the chat in Chromium", { skip: chromium === undefined }, () => {
 });
 
 test("the project's own tests pass, and its types", async () => {
-  const printed = await runNode(["run-tests.js"]);
+  const printed = await runNode(["--import", "maceken/register", "--test", "--test-reporter=spec"]);
   assert.match(printed, /pass 26\n/);
   await runNode([join(repository, "node_modules/typescript/bin/tsc")]);
 });

@@ -67,7 +67,7 @@ for (const framework of [undefined, "express", "hono", "next"]) {
       await shows(/History of customers\/ann\/orders\/1[^]*create[^]*ship[^]*isShipped = true/);
     }
     await project.kill();
-    assert.match(await project.run(["run-tests.js"]), /pass [23]\n/);
+    assert.match(await project.run(["--import", "maceken/register", "--test", "--test-reporter=spec"]), /pass [23]\n/);
     if (framework === "next") await project.build();
   });
 }

@@ -199,7 +199,7 @@ const entries: Readonly<Record<string, string>> = {
 };
 
 for (const [name, entry] of Object.entries(entries)) {
-  test(`with and without a thread for hooks, the same happens: ${name}`, () => {
+  test(`with and without a second preload, the same happens: ${name}`, () => {
     const folder = program({
       ...loader,
       "main.js": `globalThis.box = {}; box.x = 1;\n${entry}`,
@@ -215,13 +215,12 @@ for (const [name, entry] of Object.entries(entries)) {
       "packages/items/index.ts": 'export { Item } from "../../item.js";',
     });
     symlinkSync("../packages/items", join(folder, "node_modules/items"));
-    // A second preload, which might bring a loader, makes Node 20 use the thread.
-    const thread = run(folder, "--import", register, "--import", "data:text/javascript,", "main.js");
-    const failure = /^(?!\s*at ).*(?:MK_COMPILE_FAILED|Cannot find module).*$/m.exec(thread)?.[0];
-    if (failure === undefined) assert.match(thread, /^\d/);
+    const preloaded = run(folder, "--import", register, "--import", "data:text/javascript,", "main.js");
+    const failure = /^(?!\s*at ).*(?:MK_COMPILE_FAILED|Cannot find module).*$/m.exec(preloaded)?.[0];
+    if (failure === undefined) assert.match(preloaded, /^\d/);
     for (const main of ["main.js", "main.ts"]) {
       const found = run(folder, "--import", register, main).replaceAll(main, "main.js");
-      if (failure === undefined) assert.equal(found, thread);
+      if (failure === undefined) assert.equal(found, preloaded);
       else assert.ok(found.includes(failure), found);
     }
   });

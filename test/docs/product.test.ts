@@ -68,7 +68,7 @@ test("its code is that of a new project, which compiles and passes its tests", (
   writeFiles(project, { "app.test.ts": read("app.test.ts") + invoiceTest });
   run("node_modules/typescript/bin/tsc");
   rmSync(join(project, "build"), { recursive: true });
-  assert.match(run("run-tests.js"), /pass 3\n/);
+  assert.match(run("--import", "maceken/register", "--test", "--test-reporter=spec"), /pass 3\n/);
 });
 
 test("`npm run check` passes, and finds a race behind an await", () => {

@@ -388,6 +388,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "example-arguments",
     "loader",
     "module-format",
+    "node-version",
     "reachable-modules",
     "strip-types",
     "tsconfig",

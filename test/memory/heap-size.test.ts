@@ -1,4 +1,4 @@
-/** Goal: the node knows the size of its heap however it was set, on every version of Node. Method: a table, and real processes. */
+/** Goal: the node knows the size of its heap however it was set. Method: a table, and real processes. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
@@ -7,61 +7,55 @@ import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts"
 
 const mebibyte = 1024 * 1024;
 
-const startOf = (nodeMajor: number, limit: number, flags: string, worker?: number) => ({
+const startOf = (limit: number, flags: string, worker?: number) => ({
   limitBytes: limit * mebibyte,
   flags: flags.split(" "),
-  nodeMajor,
   machineBytes: () => 24_000 * mebibyte,
   workerMebibytes: () => worker,
 });
 
 test("the young generation never counts as room for the state", () => {
-  for (const [nodeMajor, limit, flags, expected, worker] of [
-    [20, 176, "--max-old-space-size=128", 128],
-    [24, 320, "--max-old-space-size=128", 128],
-    [26, 224, "-max_old_space_size=128", 128],
-    [24, 320, '--max-old-space-size=4096 "--max-old-space-size=128"', 128],
-    [20, 320, "--max-old-space-size=128 --max-semi-space-size=40", 128],
-    [20, 4480, "--max-semi-space-size=128", 4096],
-    [24, 432, "--max-old-space-size=64 --max-old-space-size-percentage 1", 240],
-    [24, 320, "", 128, 128],
-    [20, 4144, "", 4096],
-    [24, 4288, "", 4096],
-    [24, 280, "", 245],
+  for (const [limit, flags, expected, worker] of [
+    [224, "--max-old-space-size=128", 128],
+    [224, "-max_old_space_size=128", 128],
+    [224, '--max-old-space-size=4096 "--max-old-space-size=128"', 128],
+    [320, "--max-old-space-size=128 --max-semi-space-size=40", 128],
+    [4480, "--max-semi-space-size=128", 4096],
+    [336, "--max-old-space-size=64 --max-old-space-size-percentage 1", 240],
+    [224, "", 128, 128],
+    [4192, "", 4096],
+    [280, "", 245],
     // The program has set NODE_OPTIONS for its child processes.
-    [24, 4288, "--max-old-space-size=256", 4096],
-    [20, 4144, "--max-old-space-size=8192", 4096],
-    [20, 4144, "--max-old-space-size=0 --max-semi-space-size=x", 4096],
+    [4192, "--max-old-space-size=256", 4096],
+    [4192, "--max-old-space-size=8192", 4096],
+    [4192, "--max-old-space-size=0 --max-semi-space-size=x", 4096],
   ] as const) {
-    const bytes = oldGenerationBytes(startOf(nodeMajor, limit, flags, worker));
-    assert.equal(bytes / mebibyte, expected, `Node ${nodeMajor} ${flags}`);
+    const bytes = oldGenerationBytes(startOf(limit, flags, worker));
+    assert.equal(bytes / mebibyte, expected, `${limit} ${flags}`);
   }
 });
 
 test("the size at which a start gives up is never below the heap that the engine has chosen by itself", () => {
-  for (const [nodeMajor, limit, flags, expected] of [
-    [20, 259, "", 256],
-    [20, 4144, "", 4096],
-    [24, 4288, "", 4096],
-    [20, 176, "--max-old-space-size=128", 128],
+  for (const [limit, flags, expected] of [
+    [259, "", 256],
+    [4192, "", 4096],
+    [224, "--max-old-space-size=128", 128],
   ] as const)
-    assert.equal(maxOldGenerationBytes(startOf(nodeMajor, limit, flags)) / mebibyte, expected);
+    assert.equal(maxOldGenerationBytes(startOf(limit, flags)) / mebibyte, expected);
 });
 
 test("a young generation that is too large for the heap gives a warning, which its remedy ends", () => {
-  for (const [nodeMajor, limit, flags, warns] of [
-    [24, 320, "--max-old-space-size=128", true],
-    [24, 176, "--max-old-space-size=128 --max-semi-space-size=16", false],
-    [24, 448, "--max-old-space-size=256", false],
-    [26, 160, "--max-old-space-size=64", true],
-    [26, 224, "--max-old-space-size=128", false],
-    [20, 80, "--max-old-space-size=32", false],
-    [20, 320, "--max-old-space-size=128 --max-semi-space-size=64", true],
-    [24, 280, "", false],
-    [24, 4288, "", false],
+  for (const [limit, flags, warns] of [
+    [176, "--max-old-space-size=128 --max-semi-space-size=16", false],
+    [352, "--max-old-space-size=256", false],
+    [160, "--max-old-space-size=64", true],
+    [224, "--max-old-space-size=128", false],
+    [4192, "", false],
+    [320, "--max-old-space-size=128 --max-semi-space-size=64", true],
+    [280, "", false],
   ] as const) {
-    const warning = youngGenerationWarning(startOf(nodeMajor, limit, flags));
-    assert.equal(warning !== undefined, warns, `Node ${nodeMajor} ${flags}`);
+    const warning = youngGenerationWarning(startOf(limit, flags));
+    assert.equal(warning !== undefined, warns, `${limit} ${flags}`);
   }
 });
 

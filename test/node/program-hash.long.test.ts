@@ -56,7 +56,6 @@ function packages(changed: readonly string[]): Record<string, string> {
   );
 }
 
-// On Node 20, a preloaded module moves the compiler to the thread for hooks.
 for (const [name, options] of Object.entries({ alone: [], preloaded: ["-r", "./empty.cjs"] }))
   test(`each part of a package counts, with the loader ${name}`, async () => {
     const cwd = join(root, name);

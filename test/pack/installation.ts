@@ -18,7 +18,7 @@ const files = {
       size() { return this.text.length; }
       spin() { for (;;); }
     }`,
-  // Without synchronous hooks, only the thread for hooks finds TypeScript behind this name.
+  // Only our loader finds TypeScript behind this name.
   "book.ts": `import { app } from "maceken";
     import { Page } from "./page.js";
     export default app({ version: 1 }).keyed("pages/:id", Page);`,

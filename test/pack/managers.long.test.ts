@@ -5,7 +5,6 @@
  */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
-import Module from "node:module";
 import { join, resolve } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { packInto, writeFiles } from "../lib/consumer-project.ts";
@@ -43,19 +42,7 @@ function newProject(manager: PackageManager): Project {
   return project;
 }
 
-/** On a Node that is too old for Plug'n'Play, a program and the command must both give the remedy, which is then followed. */
-async function leavePlugNPlayIfAdvised(project: Project): Promise<void> {
-  if (!existsSync(join(project.folder, ".pnp.cjs")) || "registerHooks" in Module) return;
-  const remedy = fromGuide("yarn config set nodeLinker node-modules");
-  const expected = new RegExp(`cannot be loaded with Yarn's Plug'n'Play[^]*${remedy}`);
-  assert.match(await project.fail("run", "count"), expected);
-  assert.match(await project.fail("maceken", "run", "main.ts", "--name", "counter", "--data", "data"), expected);
-  await project.succeed(...remedy.split(" ").slice(1));
-  await project.succeed("install");
-}
-
 async function assertWorks(project: Project): Promise<void> {
-  await leavePlugNPlayIfAdvised(project);
   assert.match(await project.succeed("run", "count"), /^1001$/m);
   assert.match(await project.succeed("run", "count"), /^2002$/m);
   assert.match(await project.succeed("run", "total"), /^2002$/m);
@@ -74,7 +61,7 @@ function fromGuide(text: string): string {
 
 describe("from the tarball", () => {
   for (const manager of Object.values<PackageManager>(managers))
-    test(`${manager.title} installs the tarball without scripts`, { skip: manager.skip ?? false }, async () => {
+    test(`${manager.title} installs the tarball without scripts`, async () => {
       const tarball = packInto(root).file;
       const project = newProject(manager);
       const output = await project.succeed("add", `maceken@file:${tarball}`);
@@ -110,7 +97,7 @@ describe("from git", () => {
     assert.match(await project.fail("run", "total"), /^maceken is not built[^]*without --ignore-scripts/m);
   });
 
-  test("npm 12 builds from git once the project allows git", { skip: managers.npm12.skip }, async () => {
+  test("npm 12 builds from git once the project allows git", async () => {
     const project = newProject(managers.npm12);
     assert.match(await project.fail("install", server.url), /EALLOWGIT/);
     writeFiles(project.folder, { ".npmrc": `${fromGuide("allow-git=root")}\n` });

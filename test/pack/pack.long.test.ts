@@ -355,11 +355,11 @@ describe("the tutorial's services, installed", () => {
 
   test("are not started by a Node that cannot run them, and the command says which one can", () => {
     const command = join(packageDirectory, "dist/bundle/maceken.js");
-    // What older versions lack can be switched off.
-    const older = ["--no-experimental-require-module", command, "run", "hall.ts"];
+    const pretends = 'data:text/javascript,Object.defineProperty(process.versions, "node", { value: "24.11.0" })';
+    const older = ["--import", pretends, command, "run", "hall.ts"];
     const { status, stderr } = spawnSync(process.execPath, older, { cwd: project, encoding: "utf8", timeout: startMs });
     assert.equal(status, 1);
-    assert.match(stderr, /^maceken needs Node\.js 20\.19 or later, .*This is v\d+/);
+    assert.match(stderr, /^maceken needs Node\.js 26 or later\. This is v24\.11\.0/);
   });
 
   test("are refused when they were not compiled", () => {

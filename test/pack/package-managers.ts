@@ -18,22 +18,12 @@ export interface PackageManager {
   readonly projectFiles?: Readonly<Record<string, string>>;
   /** Yarn 1 and Yarn 4 refuse each other's variables. */
   variables?(registry: string, cache: string): Record<string, string>;
-  /** Why it cannot run here, or false. */
-  readonly skip?: string | false;
 }
-
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-const runsNpm12 = major >= 26 || (major === 24 && minor >= 15) || (major === 22 && minor >= 23);
 
 export const managers = {
   npm10: { title: "npm 10", source: "npm@10", command: "npm" },
   npm11: { title: "npm 11", source: "npm@11", command: "npm" },
-  npm12: {
-    title: "npm 12",
-    source: "npm@12",
-    command: "npm",
-    skip: !runsNpm12 && "npm 12 needs a later Node: npm test -- --node 24 pack/managers",
-  },
+  npm12: { title: "npm 12", source: "npm@12", command: "npm" },
   pnpm: {
     title: "pnpm 12",
     source: "pnpm@12",

@@ -1,6 +1,6 @@
 /**
  * Goal: a small installed node has only the threads that it needs, at 9 MB each, and compiles no package of ours.
- * Method: the app counts the threads in its process's diagnostic report, which also has Node's thread for hooks.
+ * Method: the app counts the threads in its process's diagnostic report.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -7,7 +7,6 @@ export const startedPrograms: Readonly<Record<string, readonly string[]>> = {
   "src/cli/command/database-files.ts": ["database thread"],
   "src/cli/run/dev-process.ts": ["dev-node.js"],
   "src/cli/run/run.ts": ["part-entry.js run", "part-entry.js try", "part-entry.js wait"],
-  "src/compile/loader/loader.ts": ["hooks thread"],
   "src/database/node-ports.ts": ["heartbeat thread"],
   "src/log/disk/disk-threads-node.ts": ["disk thread"],
   "src/node/merging/merge-offloader.ts": ["merge thread"],

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import Module from "node:module";
 import { dirname, join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 import { S3Server, useS3 } from "../archive/s3-server.ts";
@@ -20,7 +19,7 @@ import { startedPrograms } from "./started-programs.ts";
 
 const root = fs.realpathSync(temporaryDirectory("threads"));
 const copy = join(root, "checkout");
-const hasSynchronousHooks = "registerHooks" in Module;
+
 const skip = findPostgres() === undefined && process.env["CI"] === undefined && "PostgreSQL is not installed";
 const sizeOfPage7 = Array.from({ length: 12_000 }, (_, at) => at * 7).join().length;
 
@@ -137,9 +136,8 @@ function testWork(name: string, installed: () => Installation): void {
 
   test("that was each thread and process, and no thread has run a preloaded module", { skip }, () => {
     const { seen } = installed();
-    // The spy cannot see the thread for hooks, but the app has loaded.
     const unseen = Object.values(startedPrograms).flatMap((names) => names.filter((each) => !seen.has(each)));
-    assert.deepEqual(unseen, ["hooks thread"]);
+    assert.deepEqual(unseen, []);
     // Yarn starts a thread for hooks before any code of MaceKen runs.
     const ours = [...seen].filter(
       (line) => line.startsWith("preloaded") && (name !== "yarn" || !line.endsWith("hooks")),
@@ -262,9 +260,7 @@ describe("installed by pnpm from a checkout that is gone", () => {
   });
 });
 
-describe("installed with Plug'n'Play", {
-  skip: !hasSynchronousHooks && "it needs a later Node: npm test -- --node 24 pack/threads.long",
-}, () => {
+describe("installed with Plug'n'Play", () => {
   let installation: Installation;
   before(async () => {
     installation = await Installation.create(managers.yarn4, join(root, "plug and play"), packInto(root).file);

@@ -61,9 +61,9 @@ test("a file has shards if it declares tests for one shard, and only then", () =
 });
 
 test("CI runs each file of its tier once: all short ones, the kept releases, PostgreSQL and the crash points", () => {
-  const steps = [...readDocument(".ci/run").matchAll(/^(?:\w+=\w+ )?step npm test(?: -- (.*))?$/gm)]
-    .map(([, args]) => args?.split(" ") ?? [])
-    .filter((args) => !args.includes("--node"));
+  const steps = [...readDocument(".ci/run").matchAll(/^(?:\w+=\w+ )?step npm test(?: -- (.*))?$/gm)].map(
+    ([, args]) => args?.split(" ") ?? [],
+  );
   assert.deepEqual(steps[0], []);
   const run = steps.flatMap((args) => listed(...args)).sort();
   assert.deepEqual(run, listed("--tier", "ci"));

@@ -21,13 +21,6 @@ writeFiles(folder, {
     const before = process.env.NODE_OPTIONS;
     startThread(new URL("thread.mjs", import.meta.url), { name: "archive" });
     if (process.env.NODE_OPTIONS !== before) process.exit(3);`,
-  "package.json": JSON.stringify({ imports: { "#x": { special: "./special.mjs", default: "./agent.mjs" } } }),
-  "special.mjs": 'console.log("special");',
-  "hooks.mjs": `import { register } from "node:module";
-    import { registerWithoutPreloads } from "${import.meta.resolve("#maceken/system/preloads.js")}";
-    registerWithoutPreloads(() => register("data:text/javascript,"));
-    if ("execArgv" in {}) process.exit(3);
-    await import("#x");`,
 });
 
 function run(NODE_OPTIONS: string, ...args: string[]): string {
@@ -47,9 +40,4 @@ test("the resolver of Plug'n'Play reaches a thread, from the environment or the 
   const expected = "resolver\nTLSv1.2,anna\n";
   assert.equal(run('--title=x --require "./a project/.pnp.cjs" -r "./an agent.cjs"', "worker.mjs"), expected);
   assert.equal(run("", "--require=./a project/.pnp.cjs", "worker.mjs"), expected);
-});
-
-test("the thread for hooks runs no preload, and resolves with the conditions of the process", () => {
-  assert.equal(run('--title=x -C special -r "./an agent.cjs"', "hooks.mjs"), "special\n");
-  assert.equal(run("", "-r", "./an agent.cjs", "--conditions=special", "--stack-size=900", "hooks.mjs"), "special\n");
 });

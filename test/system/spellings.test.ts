@@ -21,8 +21,7 @@ test("an app that finds the command's maceken under another path gets the comman
   });
   const command = join(repository, "dist/bundle/maceken.js");
   for (const file of ["imports.mjs", "requires.cjs"]) {
-    // With a preloaded module, Node 20 uses the hooks at once. It would otherwise look for spellings, but not for links.
-    const args = ["--preserve-symlinks", "--require=node:path", command, "openapi", file];
+    const args = ["--preserve-symlinks", command, "openapi", file];
     assert.match(execFileSync(process.execPath, args, { cwd: project, encoding: "utf8" }), /"openapi"/);
   }
 });

@@ -68,7 +68,7 @@ test("the values of a global polyfill are kept, and a process without Temporal l
   assert.deepEqual(await add("polyfill", { engine: "polyfill" }, times[0]), withTimes(1));
   const { code, stderr } = await start("polyfill", { engine: "none" }).ended;
   assert.notEqual(code, 0);
-  assert.match(stderr, /MK_CLASS_MISSING.*Temporal\.Instant.*diary\.times\[0\][^]*Node 26 or later/);
+  assert.match(stderr, /MK_CLASS_MISSING.*Temporal\.Instant.*diary\.times\[0\][^]*a build of Node that has Temporal/);
   assert.match((await folder.run("inspect", "polyfill", "diary")).stdout, /Instant.*2026-01-01T00:00:00Z/);
   assert.deepEqual(await add("polyfill", { engine: "polyfill", hold: "PT2H" }, times[1]), withTimes(2));
 });

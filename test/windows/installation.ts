@@ -22,8 +22,7 @@ import { removeDirectory, repository, writeFiles } from "../lib/consumer-project
 
 const { MACEKEN_WINE, MACEKEN_WINDOWS_NODE, XDG_CACHE_HOME } = process.env;
 export const cacheFolder = resolve(MACEKEN_WINE || join(XDG_CACHE_HOME || join(homedir(), ".cache"), "maceken-wine"));
-/** The default is a version in which `cpSync` crashes on a path with an accent. */
-export const nodeVersion = MACEKEN_WINDOWS_NODE || "22.24.0";
+export const nodeVersion = MACEKEN_WINDOWS_NODE || "26.15.1";
 
 /** Debian 13 has Wine 10. Wine 8 of Debian 12 cannot start Node 24. */
 const debianRelease = "trixie";

@@ -55,7 +55,7 @@ async function fillDisk(disk: string, scenario: string): Promise<void> {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node22",
+    target: "node26",
     sourcemap: "inline",
   });
 }

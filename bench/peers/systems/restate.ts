@@ -14,16 +14,6 @@ import {
   totalCents,
 } from "../../programs/steps.ts";
 
-// The SDK expects what Node 22 brings.
-Promise.withResolvers ??= function withResolvers<T>() {
-  let [resolve, reject] = [undefined, undefined] as unknown as [
-    PromiseWithResolvers<T>["resolve"],
-    PromiseWithResolvers<T>["reject"],
-  ];
-  const promise = new Promise<T>((...both) => ([resolve, reject] = both));
-  return { promise, resolve, reject };
-};
-
 let turns = 0;
 
 const counter = restate.object({

@@ -1,6 +1,6 @@
 /**
  * Evaluates the expression of `maceken query`: TypeScript, in which each service and each kind is a variable. Private fields can be read
- * from outside of their class, and iterators have the methods of newer versions of Node.
+ * from outside of their class.
  */
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -11,7 +11,6 @@ import { fieldsOf } from "../../observe/format/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */
 export function evaluate(given: string, services: ReadonlyMap<string, object>, kinds: object = {}): unknown {
-  supplyIteratorMethods();
   const expression = given.replace(/[;\s]+$/, "");
   const words = new Set(expression.match(/[\p{ID_Start}$_][\p{ID_Continue}$]*/gu));
   const variables = new Map<string, unknown>();
@@ -136,77 +135,4 @@ export function warnOfConvertedStandIns(): void {
       Object.defineProperty(this, Symbol.toPrimitive, { value, configurable: true, enumerable: true, writable: true });
     },
   });
-}
-
-type Items = Iterable<unknown>;
-type Callback = (item: unknown, index: number) => unknown;
-
-function* withIndexes(items: Items): Generator<[item: unknown, index: number], void> {
-  let index = 0;
-  for (const item of items) yield [item, index++];
-}
-
-/** The methods of iterators that Node 20 lacks. They are lazy too, because the sleeping keys may not fit into memory. */
-const iteratorMethods = {
-  toArray(this: Items): unknown[] {
-    return [...this];
-  },
-  *take(this: Items, count = Infinity): Items {
-    if (count < 1) return;
-    for (const [item, index] of withIndexes(this)) {
-      yield item;
-      if (index + 2 > count) return;
-    }
-  },
-  *drop(this: Items, count = 0): Items {
-    for (const [item, index] of withIndexes(this)) if (index + 1 > count) yield item;
-  },
-  *map(this: Items, convert: Callback): Items {
-    for (const [item, index] of withIndexes(this)) yield convert(item, index);
-  },
-  *filter(this: Items, accepts: Callback): Items {
-    for (const [item, index] of withIndexes(this)) if (accepts(item, index)) yield item;
-  },
-  *flatMap(this: Items, expand: Callback): Items {
-    for (const [item, index] of withIndexes(this)) {
-      const result = expand(item, index);
-      if (typeof result === "object" && result !== null && Symbol.iterator in result) yield* result as Items;
-      else yield result;
-    }
-  },
-  reduce(
-    this: Items,
-    combine: (sum: unknown, item: unknown, index: number) => unknown,
-    ...initial: unknown[]
-  ): unknown {
-    let hasSum = initial.length > 0;
-    let [sum] = initial;
-    for (const [item, index] of withIndexes(this)) {
-      sum = hasSum ? combine(sum, item, index) : item;
-      hasSum = true;
-    }
-    if (!hasSum) throw new TypeError("reduce of an empty iterator needs an initial value");
-    return sum;
-  },
-  forEach(this: Items, visit: Callback): void {
-    for (const [item, index] of withIndexes(this)) visit(item, index);
-  },
-  some(this: Items, accepts: Callback): boolean {
-    for (const [item, index] of withIndexes(this)) if (accepts(item, index)) return true;
-    return false;
-  },
-  every(this: Items, accepts: Callback): boolean {
-    for (const [item, index] of withIndexes(this)) if (!accepts(item, index)) return false;
-    return true;
-  },
-  find(this: Items, accepts: Callback): unknown {
-    for (const [item, index] of withIndexes(this)) if (accepts(item, index)) return item;
-    return undefined;
-  },
-};
-
-function supplyIteratorMethods(): void {
-  const prototype: object = Object.getPrototypeOf(Object.getPrototypeOf([][Symbol.iterator]()));
-  for (const [name, value] of Object.entries(iteratorMethods))
-    if (!(name in prototype)) Object.defineProperty(prototype, name, { value, configurable: true, writable: true });
 }

@@ -11,7 +11,6 @@
  */
 import { cacheDirectory, CompileCache } from "./cache.ts";
 import { type CodeCacheKeeper, codeCacheKeeper, type StartKind } from "./code-cache-keeper.ts";
-import { withoutWarnings } from "./without-warnings.ts";
 
 /** `start-script.json`, written by scripts/start-script.mjs. */
 interface StartScript {
@@ -66,7 +65,7 @@ export function loadWithCodeCache(): void {
   };
   try {
     // This is how `require` loads an ES module that a tool has compiled.
-    withoutWarnings(() => module._compile(described.standIn, filename, "module"));
+    module._compile(described.standIn, filename, "module");
   } catch (error) {
     // Another tool may have replaced `_compile` with one that knows only CommonJS.
     if (hasRun) throw error;

@@ -1,7 +1,6 @@
 /**
- * The CommonJS half of the loader. Compiles everything that `require` loads, including ES modules if this version of
- * Node can `require` them. Works on the main thread and hooks into the same two functions as other tools:
- * Module._extensions and Module.prototype._compile.
+ * The CommonJS half of the loader. Compiles everything that `require` loads, including ES modules. It hooks into the
+ * same two functions as other tools: Module._extensions and Module.prototype._compile.
  */
 import { readFileSync } from "node:fs";
 import Module from "node:module";

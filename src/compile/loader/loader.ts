@@ -3,15 +3,11 @@
  * dependencies', TypeScript and JavaScript. The runtime of the barrier must be in place first (barrier-contract.ts).
  * Compiles nothing itself.
  */
-import Module, { register } from "node:module";
 import { dirname } from "node:path";
-import { sumLoadedHelpersIn } from "../../base/hash.ts";
-import { registerWithoutPreloads } from "../../system/preloads.ts";
 import { cacheDirectory, CompileCache } from "./cache.ts";
 import { installCommonJs } from "./commonjs.ts";
-import { canLoadOnMainThread, installMainThreadLoads } from "./main-thread-loads.ts";
+import { installHooks } from "./hooks.ts";
 import { compilerVersion, SourceCompiler } from "./source-compiler.ts";
-import { installSynchronousHooks, type RegisterHooks } from "./synchronous-hooks.ts";
 
 export interface LoaderOptions {
   /** Where compiled modules are kept; `false` keeps nothing. Default: see cache.ts. */
@@ -42,18 +38,11 @@ export function installLoader(options: LoaderOptions = {}): void {
     version: compilerVersion(),
     dependencyMaps: options.sourceMaps === "all",
     // True if Node was started with --enable-source-maps.
-    earlierMaps: (process as { sourceMapsEnabled?: boolean }).sourceMapsEnabled === true,
+    earlierMaps: process.sourceMapsEnabled,
     keptSources: options.keptSources,
   };
   const compiler = new SourceCompiler(new CompileCache(directory), settings);
   if (options.sourceMaps !== "none") process.setSourceMapsEnabled(true);
-  const helpersSum = new SharedArrayBuffer(8);
-  sumLoadedHelpersIn(helpersSum);
-  const { registerHooks } = Module as { registerHooks?: RegisterHooks };
-  const data = { cacheDirectory: directory, options: settings, helpersSum };
-  const startHooks = (): void => registerWithoutPreloads(() => register("./hooks.js", import.meta.url, { data }));
-  if (registerHooks !== undefined) installSynchronousHooks(registerHooks, compiler);
-  else if (canLoadOnMainThread()) installMainThreadLoads(compiler, startHooks);
-  else startHooks();
+  installHooks(compiler);
   installCommonJs(compiler);
 }

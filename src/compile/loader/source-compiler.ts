@@ -3,9 +3,8 @@
  * first cache miss, so a program that was compiled before starts without them. Synchronous, because CommonJS is.
  */
 import { readFileSync } from "node:fs";
-import Module, { createRequire } from "node:module";
+import { createRequire } from "node:module";
 import { basename } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
 import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
 import { classPathOf, packageOfModule } from "../text/class-path.ts";
@@ -15,7 +14,6 @@ import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
 import { isMisread } from "../text/source-encoding.ts";
 import type { CompileCache } from "./cache.ts";
-import { withoutWarnings } from "./without-warnings.ts";
 
 type Compiler = typeof import("./compiler.ts");
 
@@ -55,17 +53,12 @@ export class SourceCompiler {
     this.#keptSources = keptSources;
   }
 
-  /** Returns the text to compile for a file whose content on disk is `found`. */
-  sourceOf(filename: string, found: string): string {
-    return this.#keptSources?.[filename] ?? found;
-  }
-
   /**
    * If `format` is undefined, the syntax decides. `isRetired`: the module belongs to an earlier version of the app
    * (classes/retired-module.ts). Throws MK_COMPILE_FAILED.
    */
   compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
-    const source = this.sourceOf(filename, found);
+    const source = this.#keptSources?.[filename] ?? found;
     const hash = noteLoadedCode(source);
     const classPath = classPathOf(filename);
     const isOwn = !isDependency(filename);
@@ -87,7 +80,7 @@ export class SourceCompiler {
       known = this.#cache.read(mapKey, source);
     }
     if (known !== undefined && (format === undefined || format === known.format)) return known;
-    this.#compiler ??= loadCompiler();
+    this.#compiler ??= createRequire(import.meta.url)("./compiler.js") as Compiler;
     const { compileModule, detectFormat, explainFormat, inlineMap, withCallsInPlace } = this.#compiler;
     const decided = format ?? detectFormat(filename, source);
     let compiled: CompiledModule;
@@ -115,18 +108,6 @@ export class SourceCompiler {
     const entry = { format: decided, code: isSame ? code : inlineMap(code, map, filename, earlier) };
     this.#cache.write(followsMap || compiled.usesMap === true ? mapKey : plainKey, source, entry);
     return entry;
-  }
-}
-
-function loadCompiler(): Compiler {
-  try {
-    return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
-  } catch (error) {
-    // In older versions of Node, `require` resolves the imports of an ES module without asking Yarn's hooks.
-    if (!("pnp" in process.versions) || "registerHooks" in Module) throw error;
-    const message = `the compiler cannot be loaded with Yarn's Plug'n'Play on Node ${process.version}`;
-    const remedy = "Run `yarn config set nodeLinker node-modules` and `yarn install`, or use Node 22.22 or later.";
-    throw new MaceKenError("MK_COMPILE_FAILED", message, { remedy, cause: error });
   }
 }
 

@@ -195,7 +195,6 @@ function readTable(order: VirtualOrder, native: Method, args: unknown[]): unknow
   return apply(native, order.table.collection, args);
 }
 
-/** Node 20 lacks the operations on sets. */
 const reads: ReadonlyMap<string, Read> = new Map([
   ["keys", iterating((_, key) => key)],
   ["values", iterating(valueAt)],

@@ -108,11 +108,7 @@ export function refuseDetached(object: object, kind: string): void {
   if (kind !== "arrayBuffer" && kind !== "typedArray") return;
   if (!isGenuine(object, kind, undefined)) return;
   const buffer = kind === "arrayBuffer" ? object : (object as ArrayBufferView).buffer;
-  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength > 0) return;
-  try {
-    // Node 20 has no `detached`.
-    new Uint8Array(buffer);
-  } catch {
+  if (buffer instanceof ArrayBuffer && buffer.detached) {
     const what = kind === "arrayBuffer" ? "an ArrayBuffer" : "a view of an ArrayBuffer";
     throw new Refused(object, `${what} that was transferred away`, "Store the result of the transfer, or a copy.");
   }

@@ -111,7 +111,7 @@ export abstract class ContentReader {
         const values = this.#readValues(reader, reader.count());
         if (!applies) return;
         const array = object as unknown[];
-        // Node 20 gives an array room for at least 16 elements, unless it is cut from a longer one. With this trick, a
+        // V8 gives an array room for at least 16 elements, unless it is cut from a longer one. With this trick, a
         // pair takes half the memory.
         if (array.length === 0 && values.length > 0 && values.length < 12) array.length = 40;
         array.length = values.length;

@@ -110,7 +110,7 @@ export function restoreKeys(
       nativeDefineProperty(object, keys[i]!, descriptor(values[i], attributes.charCodeAt(i) - 48));
 }
 
-/** From Node 22 on, the stack of an error, or the one that `Error.captureStackTrace` adds, is an accessor with this getter. */
+/** The stack of an error, or the one that `Error.captureStackTrace` adds, is an accessor with this getter. */
 export const stackGetter = Object.getOwnPropertyDescriptor(new Error(), "stack")?.get ?? null;
 
 /**
@@ -154,7 +154,7 @@ export function restoreIntegrity(object: object, { integrity, kind, keys }: Shap
   else if (integrity === 1) preventExtensions(object);
 }
 
-/** From Node 24 on, `Object.seal` throws for a typed array with elements, although `Object.isSealed` can be true. */
+/** `Object.seal` throws for a typed array with elements, although `Object.isSealed` can be true. */
 function sealView(view: object, keys: readonly string[]): void {
   for (const key of keys) nativeDefineProperty(view, key, { configurable: false });
   preventExtensions(view);

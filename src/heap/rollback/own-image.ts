@@ -178,7 +178,7 @@ function keepInternals(object: object): (() => void) | undefined {
       object.lastIndex = lastIndex;
     };
   }
-  // From Node 22 on, a stack is an accessor.
+  // A stack is an accessor.
   const accessor = Object.getOwnPropertyDescriptor(object, "stack");
   if (accessor?.get === undefined || accessor.get !== stackGetter) return undefined;
   const stack: unknown = accessor.get.call(object);

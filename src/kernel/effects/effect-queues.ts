@@ -597,7 +597,7 @@ export class EffectQueues implements QueuedEffectsView {
   }
 
   #start(run: Run): void {
-    const { effect, lane, history } = run;
+    const { effect, history } = run;
     const { key, name, args, givenKey, trace } = effect;
     const activity = run.activity!;
     const queue = this.#queueOf(name);
@@ -609,7 +609,6 @@ export class EffectQueues implements QueuedEffectsView {
     }
     this.#settle(run);
     const callers = this.#lending.callersOf(run);
-    const isCrowded = queue.slots.size + queue.waitingCount >= queue.policy.concurrency || !queue.hasRoomIn(lane);
     this.#kernel.emit({
       kind: "outside",
       key,
@@ -619,7 +618,7 @@ export class EffectQueues implements QueuedEffectsView {
       wasOnlyThrottled: history?.throttled?.work === "unlikely" || undefined,
       hasRate: queue.hasRate || undefined,
       tries: history?.tries,
-      callers: isCrowded || callers.length > 0 ? callers : undefined,
+      callers: callers.length > 0 ? callers : undefined,
       mistake: queue.mistakeOf(run),
       position,
       givenKey,

@@ -2,9 +2,6 @@
  * Tracks which effects wait for the call that is being made. If an effect calls a node, and the answer needs another
  * effect, that effect can borrow the slot of the first, which avoids a deadlock (kernel/effects/slot-lending.ts). The
  * keys of the waiting effects are in the async context of the running function, and travel in a header, also through further nodes.
- *
- * In older versions of Node.js, such a context makes every promise of the process slower. So a try has one only if its
- * effect is short of slots, if another effect waits for it, if its effect has called a node before, or if it is among the first.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe } from "node:diagnostics_channel";
@@ -16,38 +13,17 @@ export const effectsHeader = "maceken-effects";
 const maxKeys = 32;
 const maxHeaderLength = 4_000;
 
-export interface WaitingEffects {
-  readonly keys: readonly string[];
-  /** Whether the effect has called a node. */
-  hasAsked: boolean;
-}
+const effectContext = new AsyncLocalStorage<readonly string[]>();
 
-const effectContext = new AsyncLocalStorage<WaitingEffects>();
-let running = 0;
-
-/** Begins to track a try. `above`: the effects that wait for it. Call `endTracking` when the try is over. */
-export function beginTracking(key: string, above: readonly string[]): WaitingEffects {
+/** Calls the function of the effect with this key. `above`: the effects that wait for it. */
+export function runTracked<T>(key: string, above: readonly string[], call: () => T): T {
   listenToFetch();
-  running++;
-  return { keys: [key, ...above].slice(0, maxKeys), hasAsked: false };
-}
-
-/** Calls the function of the effect. */
-export function runTracked<T>(waiting: WaitingEffects, call: () => T): T {
-  return effectContext.run(waiting, call);
-}
-
-export function endTracking(): void {
-  running--;
-  if (running === 0) effectContext.disable();
+  return effectContext.run([key, ...above].slice(0, maxKeys), call);
 }
 
 /** The value of the header for a call that is made now: the effects that wait for it. Undefined if there are none. */
 export function callingEffects(): string | undefined {
-  const context = effectContext.getStore();
-  if (context === undefined) return undefined;
-  context.hasAsked = true;
-  return context.keys.join();
+  return effectContext.getStore()?.join();
 }
 
 /** Reads the header. Any client may send it, so unknown keys are ignored later. */

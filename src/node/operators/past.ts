@@ -105,9 +105,7 @@ function unreadable(why: string): MaceKenError {
 /** A node must not be killed for its memory because somebody looked at it. */
 function assertFreeMemory(): void {
   const { heapUsed } = process.memoryUsage();
-  // Not every supported version of Node has this function.
-  const { availableMemory } = process as { availableMemory?: () => number };
-  if (availableMemory === undefined || availableMemory() > 1.5 * heapUsed) return;
+  if (process.availableMemory() > 1.5 * heapUsed) return;
   throw new MaceKenError("MK_HELD_BACK", "there is not enough memory for a second copy of the state", {
     remedy: "Make a backup, and use `maceken log` and `maceken inspect` with it on another machine.",
   });

@@ -1,11 +1,12 @@
 /**
  * Finds out how much memory the engine allows for long-lived objects. The engine reports only one limit, which includes
- * its young generation. That has 48 MiB in Node 20 and 192 MiB in Node 24, so it may be most of a small heap.
+ * its young generation. That has 96 MiB, so it may be most of a small heap.
  */
 const mebibyte = 1024 * 1024;
 /** The young generation has three spaces of the size that `--max-semi-space-size` sets. */
 const youngSpaces = 3;
-/** The default of Node 20 and 22, which suits small heaps. */
+const usualYoungBytes = 96 * mebibyte;
+/** The size that suits small heaps. */
 const smallSemiSpaceMebibytes = 16;
 
 /** The facts about the start of the process that decide the size of its heap. */
@@ -14,7 +15,6 @@ export interface EngineStart {
   readonly limitBytes: number;
   /** The words of NODE_OPTIONS, followed by Node's own arguments. */
   readonly flags: readonly string[];
-  readonly nodeMajor: number;
   /** The memory of the container, or else of the machine. */
   machineBytes(): number;
   /** `resourceLimits.maxOldGenerationSizeMb` in a worker thread. */
@@ -23,19 +23,15 @@ export interface EngineStart {
 
 export function oldGenerationBytes(start: EngineStart = thisStart()): number {
   // Where the engine divides the memory itself, the young generation gets less than an eighth.
-  return givenOldBytes(start) ?? start.limitBytes - Math.min(usualYoungBytes(start), start.limitBytes / 8);
+  return givenOldBytes(start) ?? start.limitBytes - Math.min(usualYoungBytes, start.limitBytes / 8);
 }
 
 /** Like `oldGenerationBytes`, but where the size has to be guessed, the guess is never too small. */
 export function maxOldGenerationBytes(start: EngineStart = thisStart()): number {
   const { limitBytes } = start;
   // The young generation has its usual size beside an old one of 2 GiB, and 3/256 of the old one at least.
-  const isLarge = limitBytes >= 2048 * mebibyte + usualYoungBytes(start);
-  return givenOldBytes(start) ?? limitBytes - (isLarge ? usualYoungBytes(start) : (limitBytes * 3) / 259);
-}
-
-function usualYoungBytes({ nodeMajor }: EngineStart): number {
-  return (nodeMajor < 23 ? 48 : 192) * mebibyte;
+  const isLarge = limitBytes >= 2048 * mebibyte + usualYoungBytes;
+  return givenOldBytes(start) ?? limitBytes - (isLarge ? usualYoungBytes : (limitBytes * 3) / 259);
 }
 
 /** Undefined if no flag decides the size. */
@@ -45,7 +41,7 @@ function givenOldBytes(start: EngineStart): number | undefined {
   const givenYoungBytes = semiSpace && youngSpaces * 2 ** Math.ceil(Math.log2(semiSpace)) * mebibyte;
   // A program may change NODE_OPTIONS after its start, so a value counts only if it explains the engine's limit.
   const explainsLimit = (bytes: number): boolean =>
-    bytes < limitBytes && limitBytes - bytes <= (givenYoungBytes ?? usualYoungBytes(start)) + mebibyte;
+    bytes < limitBytes && limitBytes - bytes <= (givenYoungBytes ?? usualYoungBytes) + mebibyte;
 
   const percentage = flagValue(flags, "max-old-space-size-percentage");
   const ofMachine = percentage && (start.machineBytes() * percentage) / 100;
@@ -81,7 +77,6 @@ function thisStart(): EngineStart {
   return {
     limitBytes: process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     flags: [...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/), ...process.execArgv],
-    nodeMajor: Number.parseInt(process.versions.node, 10),
     machineBytes: () =>
       Math.min(process.constrainedMemory() || Infinity, process.getBuiltinModule("node:os").totalmem()),
     workerMebibytes: () => process.getBuiltinModule("node:worker_threads").resourceLimits.maxOldGenerationSizeMb,
