@@ -63,7 +63,9 @@ const oxc: Build = {
   name: "Oxc es2021",
   compile: (source) => {
     const { code } = compileWithOxc("program.ts", source, { target: "es2021" });
-    return compileWithEsbuild(code, { format: "cjs", target: "es2022" }).code;
+    // Unlike esbuild, TypeScript makes CommonJS without renaming a class that hides a variable.
+    const compilerOptions = { module: typescript.ModuleKind["CommonJS"], target: typescript.ScriptTarget["ES2022"] };
+    return typescript.transpileModule(code, { compilerOptions }).outputText;
   },
 };
 

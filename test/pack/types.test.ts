@@ -41,8 +41,8 @@ test("types: ES2022 alone, without types of Node or the DOM; a mistake in the pr
 for (const [name, options, compiler] of [
   ["the same for a bundler", { ...bare, module: "esnext", moduleResolution: "bundler" }],
   [
-    "TypeScript 5 that resolves as Node 10 did",
-    { ...bare, module: "esnext", moduleResolution: "node" },
+    "TypeScript 6 that resolves as Node 10 did",
+    { ...bare, module: "esnext", moduleResolution: "node", ignoreDeprecations: "6.0" },
     "typescript-javascript",
   ],
 ] as const)

@@ -37,13 +37,9 @@ export function stripTypes(
     target,
     sourcemap: true,
     helpers: { mode: "External" as never },
-    ...(decorators && {
-      decorator: {
-        legacy: true,
-        emitDecoratorMetadata: decorators.metadata,
-        strictNullChecks: decorators.strictNulls,
-      },
-    }),
+    decorator: decorators
+      ? { legacy: true, emitDecoratorMetadata: decorators.metadata, strictNullChecks: decorators.strictNulls }
+      : { lower: false },
   });
   const failure = result.errors.find(({ severity }) => severity === "Error");
   if (failure !== undefined)
