@@ -126,8 +126,9 @@ interface Entry<T, A extends readonly unknown[], F> {
    */
   readonly from?: "peers" | "http" | "program" | "any" | undefined;
   /**
-   * What happens when the handler fails at every try, with anything but a Rejection. "answer" (the default): the caller gets an error. "hold": the
+   * What happens when the handler fails at every try, with anything but a Rejection. "answer": the caller gets an error. "hold": the
    * call stays where it was, as a dead letter, and its caller waits until an operator has retried it with repaired code, or dropped it.
+   * The default is like "hold", but answers in the first turn of a request from outside or of a `finalCall`, and in an `exclusive` group without `maxMs`.
    */
   readonly failure?: FailureRule | undefined;
   /**

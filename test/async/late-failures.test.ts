@@ -223,7 +223,7 @@ class Order extends Service {
   }
 }
 
-const shop = app({ version: 1 }).keyed("orders/:id", Order);
+const shop = app({ version: 1, failure: "answer" }).keyed("orders/:id", Order);
 
 function order(
   method: string,

@@ -18,7 +18,7 @@ script((self, what) => {
   self.kept = [...(self.kept ?? []), what];
 });
 script(({ kept }) => kept);
-export default appOf({ relay: Relay, shop: Scripted });
+export default appOf({ relay: Relay, shop: Scripted }, 1, "answer");
 `;
 const [swallow, swallowed] = [firstScript, firstScript + 1];
 const run = runArgs("shop.ts", "shop", "data", "--peer", "auction", "--peer", "bank");

@@ -60,7 +60,7 @@ export class Clinic extends Service {
   }
   leave() { this.turn.erase(); }
 }
-export default app({ version: 1 }).keyed("clinics/:clinic", Clinic).keyed("clinics/:clinic/patients/:id", Patient).outside(effects);
+export default app({ version: 1, failure: "answer" }).keyed("clinics/:clinic", Clinic).keyed("clinics/:clinic/patients/:id", Patient).outside(effects);
 `;
 
 export interface Trial {

@@ -78,7 +78,7 @@ export class Desk extends Service {
   private bill() {}
 }
 
-export default app({ version: 1 })
+export default app({ version: 1, failure: "answer" })
   .service("desk", () => new Desk())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket);

@@ -77,7 +77,7 @@ export class Desk extends Service {
     throw new Rejection("too little money");
   }
 }
-export default app({ version: 1 }).service("desk", () => new Desk());
+export default app({ version: 1, failure: "answer" }).service("desk", () => new Desk());
 `;
 
 test("calls that 0.8.0 has suspended resume in and before their blocks", async () => {

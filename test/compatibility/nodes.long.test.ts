@@ -147,7 +147,7 @@ export class Till extends Service {
     }
   }
 }
-export default app({ version: 1, defaults: "0.9" }).service("till", () => new Till());
+export default app({ version: 1, failure: "answer", defaults: "0.9" }).service("till", () => new Till());
 `;
 
 for (const { release, installed } of older)

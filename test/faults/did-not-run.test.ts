@@ -198,7 +198,7 @@ class FinalCaller extends Service {
 
 type Way = Exclude<keyof Till, keyof Service | "paid" | "isOpen" | "answer" | "open">;
 
-const shop = app({ version: 1 })
+const shop = app({ version: 1, failure: "answer" })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
   .service("relay", () => new Relay())

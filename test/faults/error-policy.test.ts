@@ -97,7 +97,7 @@ class Desk extends Service<typeof effects> {
   }
 }
 
-const deskApp = app({ version: 1 })
+const deskApp = app({ version: 1, failure: "answer" })
   .service("desk", () => new Desk())
   .service("annexe", () => new Desk())
   .outside(effects) as unknown as AppDefinition;
@@ -400,7 +400,7 @@ class Depot extends Service {
   }
 }
 
-const depotApp = app({ version: 1 }).service("depot", () => new Depot()) as unknown as AppDefinition;
+const depotApp = app({ version: 1, failure: "answer" }).service("depot", () => new Depot()) as unknown as AppDefinition;
 
 function depots(limits?: Partial<KernelLimits>): {
   readonly test: TestWorld;
@@ -602,7 +602,7 @@ class Post extends Service {
 }
 
 const postApp = (names: readonly string[]): AppDefinition => {
-  let made = app({ version: names.length });
+  let made = app({ version: names.length, failure: "answer" });
   for (const name of names) made = made.service(name, () => new Post()) as never;
   return made as unknown as AppDefinition;
 };

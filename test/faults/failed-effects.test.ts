@@ -64,7 +64,7 @@ interface Town {
 
 function town(limits?: Partial<KernelLimits>): Town {
   const test = new TestWorld();
-  const shops = app({ version: 1 })
+  const shops = app({ version: 1, failure: "answer" })
     .service("shop", () => new Shop())
     .outside(effects);
   const a = test.node("a", shops, ["b"], limits);

@@ -14,7 +14,7 @@ import { appOf, Clock, Counter, Recorder, Relay, script, Scripted } from "../lib
 const labels = { label: ([item]: [item: string]) => item };
 
 const deskApp = () =>
-  app({ version: 1 })
+  app({ version: 1, failure: "answer" })
     .service("desk", () => new Recorder())
     .service("relay", () => new Relay())
     .service("clock", () => new Clock())
@@ -129,7 +129,7 @@ class Boaster extends Service {
 
 test("F16, F26: an error that is too long for whoever asked, or has what no message carries, arrives shortened; nothing is held up by it", () => {
   const test = new TestWorld();
-  const boaster = () => app({ version: 1 }).service("boaster", () => new Boaster());
+  const boaster = () => app({ version: 1, failure: "answer" }).service("boaster", () => new Boaster());
   const limits = { retryDelaysMs: [1], maxMessageBytes: 300 };
   const a = test.node("a", boaster(), ["b"], limits);
   const b = test.node("b", boaster(), [], limits);

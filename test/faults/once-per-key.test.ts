@@ -97,7 +97,7 @@ class Till extends Service {
   }
 }
 
-const shop = app({ version: 1 })
+const shop = app({ version: 1, failure: "answer" })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
   .keyed("tills/:key", Till as new (key: string) => Till, { wasUnnamed: true })

@@ -379,6 +379,6 @@ export class Worker extends Service<typeof workerEffects> {
   }
 }
 
-export const workerApp = app({ version: 1 })
+export const workerApp = app({ version: 1, failure: "answer" })
   .service("worker", () => new Worker())
   .outside(workerEffects) as unknown as AppDefinition;

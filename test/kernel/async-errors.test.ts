@@ -306,7 +306,7 @@ class Library extends Service {
 
 function begin() {
   const test = new TestWorld();
-  const a = test.node("a", appOf({ library: Library }), ["office"]);
+  const a = test.node("a", appOf({ library: Library }, 1, "answer"), ["office"]);
   test.node("office", appOf({ office: Scripted }));
   test.pass(50);
   const library = (): Library => a.service<Library>("library");

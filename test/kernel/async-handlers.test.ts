@@ -274,7 +274,7 @@ class Shop extends Service {
   }
 }
 
-const shopApp = app({ version: 1 }).service("shop", () => new Shop());
+const shopApp = app({ version: 1, failure: "answer" }).service("shop", () => new Shop());
 const bankApp = app({ version: 1 }).service("bank", () => new Scripted([]));
 
 function begin(): { readonly test: TestWorld; readonly a: TestNode; readonly b: TestNode; seen(): unknown[] } {

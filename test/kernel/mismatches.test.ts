@@ -259,13 +259,13 @@ function kernels({ shopOptions = {}, billingOptions = {}, limits = {} } = {}) {
   };
 }
 
-const failing = { failure: undefined };
+const failing = { failure: "answer" };
 const outcomes = [
   ["a client that has got the error leaves the call to an operator", {}, "pay", "plain", 0, 1],
   ["a final call that was parked is never sent again", { billingOptions: failing }, "place", "final bug", 0, 0],
   ["a call that may have run is never sent again", { billingOptions: failing }, "place", "bug", 0, 0],
   ['"hold" for one message keeps its call', { shopOptions: failing }, "payHeld", "plain", 0, 1],
-  ['without "hold", the call ends', { shopOptions: failing }, "place", "plain", 0, 0],
+  ['with "answer", the call ends', { shopOptions: failing }, "place", "plain", 0, 0],
 ] as const;
 for (const [title, options, method, how, afterRepair, afterRetry] of outcomes)
   test(title, () => {

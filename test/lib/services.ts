@@ -24,8 +24,9 @@ import {
 export function appOf<S extends Record<string, Service<any, any>>>(
   classes: { readonly [Name in keyof S]: new () => S[Name] },
   version = 1,
+  failure?: "answer" | "hold",
 ): App<S> {
-  let made: App<any> = app({ version });
+  let made: App<any> = app({ version, failure });
   for (const [name, Class] of Object.entries(classes)) made = made.service(name as never, () => new Class());
   return made;
 }

@@ -71,7 +71,7 @@ class Shop extends Service {
 }
 
 const token = "a token that nobody guesses".replaceAll(" ", "-");
-const { node, data } = await started(appOf({ shop: Shop }), {
+const { node, data } = await started(appOf({ shop: Shop }, 1, "answer"), {
   name: "shop",
   admin: anyPort,
   peers: { depot: "127.0.0.1:1" },

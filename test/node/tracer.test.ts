@@ -320,7 +320,7 @@ test("the turn in which an async call fails is an error, unless the call refuses
       } catch {}
     }
   }
-  const { node } = await started(appOf({ late: Late }), { name: "late" });
+  const { node } = await started(appOf({ late: Late }, 1, "answer"), { name: "late" });
   const late = node.client("late");
   exporter.reset();
   await assert.rejects(late.throws());

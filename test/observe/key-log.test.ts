@@ -36,7 +36,7 @@ export class Order extends Service {
   }
 }
 export class Desk extends Order {}
-export default app({ version: 1 }).service("till", () => new Till()).service("desk", () => new Desk())
+export default app({ version: 1, failure: "answer" }).service("till", () => new Till()).service("desk", () => new Desk())
   .keyed("orders/:id", Order).outside({ reserve: effect(async () => {}) });`;
 
 for (const NODE_ENV of ["production", "development"])

@@ -35,7 +35,7 @@ class Job extends Service<typeof effects> {
 }
 
 const nodes = {
-  a: app({ version: 1 })
+  a: app({ version: 1, failure: "answer" })
     .service("job", () => new Job())
     .outside(effects),
 };

@@ -82,7 +82,7 @@ class Office extends Service {
   }
 }
 
-const office = app({ version: 1 }).service("office", () => new Office());
+const office = app({ version: 1, failure: "answer" }).service("office", () => new Office());
 
 function start(): { readonly test: TestWorld; readonly a: TestNode } {
   const test = new TestWorld();

@@ -41,7 +41,7 @@ class Shop extends Service {
 for (const [what, [, reason]] of Object.entries(thrown)) {
   test(`the answer, the notes and the dead letter say why: ${what}`, () => {
     const world = new TestWorld();
-    const a = world.node("a", appOf({ shop: Shop }));
+    const a = world.node("a", appOf({ shop: Shop }, 1, "answer"));
     world.pass(10);
     for (const method of ["now", "afterWait"]) {
       const outcome = a.call(`shop.${method}`, [what]);

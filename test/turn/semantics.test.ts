@@ -185,7 +185,7 @@ class Worker extends Service {
   }
 }
 
-const workerApp = app({ version: 1 }).service("worker", () => new Worker());
+const workerApp = app({ version: 1, failure: "answer" }).service("worker", () => new Worker());
 
 function two() {
   const test = new TestWorld();
@@ -708,7 +708,7 @@ describe("a continuation that fails for good", () => {
     const limits = { maxMessageBytes: 1000, retryDelaysMs: [1] };
     const small = new TestWorld();
     const front = small.node("a", workerApp, ["b"]);
-    const middle = small.node("b", appOf({ relay: Relay }), ["c"], limits);
+    const middle = small.node("b", appOf({ relay: Relay }, 1, "answer"), ["c"], limits);
     small.node("c", workerApp);
     small.pass(50);
     front.call("worker.askForwarded", [2000]);

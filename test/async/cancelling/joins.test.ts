@@ -214,7 +214,7 @@ class Crew extends Service<typeof effects> {
   }
 }
 
-const shop = app({ version: 1 }).keyed("crews/:id", Crew, { sleep: true }).outside(effects);
+const shop = app({ version: 1, failure: "answer" }).keyed("crews/:id", Crew, { sleep: true }).outside(effects);
 
 function started(job: string, kind?: Kind, message = "start") {
   const setting = { sleeps: false };

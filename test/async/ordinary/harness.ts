@@ -22,7 +22,7 @@ class Shop extends Service {
   ${members}
   async run() {${body}}
 }
-exports.default = app({ version: 1 }).service("shop", () => new Shop()).outside({ echo: effect(async (_, ...all) => all) });`;
+exports.default = app({ version: 1, failure: "answer" }).service("shop", () => new Shop()).outside({ echo: effect(async (_, ...all) => all) });`;
 }
 
 export interface Result {

@@ -266,7 +266,7 @@ describe("a mismatch", () => {
   const hold = `failure: "hold"`;
 
   test("fails the caller, and the report names the order that avoids it", async () => {
-    const commit = paying("place() { void this.work(); }");
+    const commit = paying("place() { void this.work(); }", `failure: "answer"`);
     assert.match(
       wordsOf(await commit.withWorld()),
       /MK_METHOD_UNKNOWN[^]*Deploying bank, then shop avoids this: --deploy-order bank,shop/,

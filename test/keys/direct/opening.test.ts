@@ -80,7 +80,7 @@ class Gate extends Service {
 }
 
 const appOf = (version: number) =>
-  (app({ version, parts: false }) as any)
+  (app({ version, parts: false, failure: "answer" }) as any)
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: true })
     .keyed("cached/:id", Cached)

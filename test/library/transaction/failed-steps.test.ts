@@ -183,12 +183,14 @@ class Shop extends Service {
   }
 }
 
-const shop = app({ version: 1 })
+const shop = app({ version: 1, failure: "answer" })
   .service("sagas", () => new Sagas({ giveUpAfterMs: Infinity }))
   .service("shop", ({ sagas }) => new Shop(sagas))
   .service("bank", () => new Bank());
-const bank = app({ version: 1 }).service("bank", () => new Bank());
-const banks = app({ version: 1 }).keyed("banks/:key", Bank as new (key: string) => Bank, { wasUnnamed: true });
+const bank = app({ version: 1, failure: "answer" }).service("bank", () => new Bank());
+const banks = app({ version: 1, failure: "answer" }).keyed("banks/:key", Bank as new (key: string) => Bank, {
+  wasUnnamed: true,
+});
 
 const places = {
   "on another node": { to: "bank/bank" },

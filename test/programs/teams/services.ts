@@ -242,7 +242,8 @@ export function appOf({ holds, sleep }: Team, release: Release, version: number)
   const options = { sleep: sleep !== undefined };
   let built: any = app({
     version,
-    failure: holds === "app" ? "hold" : "answer",
+    // The default holds the same calls as "hold", so releases alternate between the two.
+    failure: holds !== "app" ? "answer" : version % 2 === 0 ? "hold" : undefined,
     removed: hasDesk ? [] : ["desk"],
   });
   built = built.keyed("orders/:id", Order, options).keyed("accounts/:id", Account, options);
