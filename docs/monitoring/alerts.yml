@@ -171,7 +171,7 @@ groups:
       - alert: MaceKenMessagesDropped
         expr: increase(maceken_dropped_messages_total[10m]) > 0
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.instance }} drops refused messages, because it keeps too many already: `maceken dead ls DIR`" }
+        annotations: { summary: "{{ $labels.instance }} drops refused messages of unknown peers, because it keeps too many already: `maceken dead ls DIR`" }
       - alert: MaceKenPeerAway
         expr: maceken_peer_connected == 0
         for: 10m

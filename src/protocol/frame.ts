@@ -56,6 +56,16 @@ export const peerStartFrame = 70;
  */
 export const skipTestFrame = 71;
 
+/** Names the message that its receiver has refused, and cannot keep. It and all later ones wait until they are acknowledged. */
+export const stallFrame = 72;
+
+/** The contents of a `stallFrame`. `message`: such as `ledger.book`. */
+export interface Stall {
+  readonly number: number;
+  readonly message: string;
+  readonly error: string;
+}
+
 /** Whether this is the reason of a node that has closed the connection at the `skipTestFrame`. */
 export function failsSkipTest(code: string, reason: string): boolean {
   return code === "MK_FRAME_MALFORMED" && reason.includes(`unknown frame type ${skipTestFrame}`);

@@ -14,6 +14,8 @@ import {
   partFrame,
   peerStartFrame,
   skipTestFrame,
+  stallFrame,
+  type Stall,
   traceFrame,
   traceStateFrame,
   writeHello,
@@ -72,6 +74,8 @@ export class Session {
   receivedFate: { readonly number: number; readonly fate: number } | undefined;
   /** The contents of a `fullPayloadFrame`, until its message has come. */
   receivedPayload: { readonly number: number; readonly bytes: Uint8Array } | undefined;
+  /** The last `stallFrame`, and when the first one for that message has come. */
+  #stall: (Stall & { readonly since: number }) | undefined;
   readonly #fateAt: FateAt;
 
   constructor(connection: number, dialled: string | undefined, key: string, now: number, fateAt: FateAt) {
@@ -116,6 +120,24 @@ export class Session {
     this.#frame(() => {
       this.output.u8(peerStartFrame);
       this.output.string(peer);
+    });
+  }
+
+  noteStall(stall: Stall): void {
+    if (this.#stall?.number !== stall.number) this.#stall = { ...stall, since: this.lastReceivedAt };
+  }
+
+  /** Why the peer takes no messages, if it has said so. */
+  get stall(): (Stall & { readonly since: number }) | undefined {
+    return this.channel!.acknowledged < (this.#stall?.number ?? 0) ? this.#stall : undefined;
+  }
+
+  reportStall({ number, message, error }: Stall): void {
+    this.#frame(() => {
+      this.output.u8(stallFrame);
+      this.output.uint(number);
+      this.output.string(message.slice(0, 500));
+      this.output.string(error.slice(0, 500));
     });
   }
 

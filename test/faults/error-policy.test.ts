@@ -701,18 +701,18 @@ describe("a failure of which nobody else learns", () => {
     assert.equal(lettersOf(b).length, 1, "the other one still has no method, and is refused again");
   });
 
-  it("a peer can fill only its share with such letters, and gets it back when they are dropped", () => {
-    const { test, a, b } = posts();
+  it("peers can fill only their quota with such letters, and get it back when they are dropped", () => {
+    const { test, a, b } = posts({ maxDeadLetters: 1_000 });
     for (let i = 0; i < 11; i++) a.ask("post.send", ["post", "missing", 100]);
     test.pass(1_000);
     assert.equal(lettersOf(b).length, 1_000);
     operate(test, b, "dropDeadLetter");
     a.ask("post.send", ["post", "missing", 5]);
     test.pass(100);
-    assert.equal(lettersOf(b).length, 5);
+    assert.equal(lettersOf(b).length, 105);
   });
 
-  it("its share counts bytes too; all nodes that are not configured have one together", () => {
+  it("all nodes that are not configured have one small quota together, which counts bytes too", () => {
     const test = new TestWorld();
     const post = postApp(["post"]);
     const b = new TestNode(test, test.world.add("b", { app: post, dials: ["a"], acceptsAny: true }));
@@ -724,7 +724,7 @@ describe("a failure of which nobody else learns", () => {
     test.pass(1_000);
     assert.deepEqual(
       inputsOf(b).map(({ sender }) => (sender as { name: string }).name),
-      [..."aaaacccc"],
+      [..."aaaaacccc"],
       "4 MiB",
     );
   });

@@ -361,12 +361,11 @@ test("one-way messages wait for an operator, in a quota as large as the general 
   const run = kernels({ limits: { maxDeadLetters: 1_100 } });
   for (let id = 0; id < 1_105; id++) run.ask("place", "one-way");
   run.world.run(1_000);
-  assert.equal(run.billing.kernel!.counters.droppedMessages, 5);
-  assert.equal(run.billing.notes.filter(({ message }) => /was dropped/.test(message)).length, 1);
+  assert.equal(run.shop.kernel!.channels.get("billing")!.outbox.length, 5);
   run.repair();
-  assert.deepEqual([run.charges(), run.letters(run.billing).length], [0, 1_100]);
+  assert.deepEqual([run.charges(), run.letters(run.billing).length], [5, 1_100]);
   run.operate("retryDeadLetter", run.billing);
-  assert.equal(run.charges(), 1_100);
+  assert.equal(run.charges(), 1_105);
 });
 
 for (const isPaused of [false, true])

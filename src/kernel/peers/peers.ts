@@ -24,6 +24,7 @@ import {
   peerStartFrame,
   forwardedFrame,
   readHello,
+  stallFrame,
   announcesSkip,
   traceFrame,
   traceStateFrame,
@@ -31,6 +32,8 @@ import {
 } from "../../protocol/frame.ts";
 import { maxTraceLength } from "../../protocol/message-traces.ts";
 import { frameOverheadBytes, Session } from "../../protocol/session.ts";
+import { refusedQuota } from "../../turn/state/dead-letters.ts";
+import type { RequestMessage } from "../../turn/state/node-state.ts";
 import { fateAt, withFate } from "../../turn/state/payload.ts";
 import { Dialling } from "./dialling.ts";
 import { InboxPressure } from "./inbox-pressure.ts";
@@ -43,7 +46,7 @@ export interface PeerPorts extends IntroductionPorts {
   readonly clock: { readonly now: number };
   readonly counters: KernelCounters;
   readonly limits: KernelLimits;
-  readonly queue: Pick<TurnQueue, "addSystem" | "inboxes">;
+  readonly queue: Pick<TurnQueue, "addSystem" | "inboxes" | "lanes">;
   readonly resends: { calleeStarted(callee: string | undefined): void };
 }
 
@@ -351,6 +354,8 @@ export class Peers {
         // The bytes are copied, because the message may come in a later step, when the transport has reused them.
         session.receivedPayload = { number: reader.uint(), bytes: reader.raw(reader.remaining).slice() };
         return;
+      case stallFrame:
+        return session.noteStall({ number: reader.uint(), message: reader.string(), error: reader.string() });
       default:
         if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
         if (!this.#introductions.isPart(channel.peer)) return;
@@ -492,6 +497,8 @@ export class Peers {
     this.#dialling.met(peer);
     if (session.dialled === undefined && part === undefined && this.#dialling.canDial(peer)) this.#mayRest.add(session);
     channel.transmitted = channel.released;
+    // A message that is refused again reports its stall on the new connection.
+    this.#kernel.queue.lanes.conditions.broadcast(refusedQuota.kind, refusedQuota.topic);
   }
 
   /** Only part 0 meets other nodes. A part that was not connected may have missed its report. */
@@ -525,6 +532,18 @@ export class Peers {
     const failing = this.#dialling.failing(peer);
     if (failing !== undefined) return { state: "unreachable", sinceMs: failing.sinceMs, reason: failing.reason };
     return { state: this.#dialling.isResting(peer) ? "resting" : "away" };
+  }
+
+  /** Tells the peer that the next message of its channel waits for room among the dead letters. */
+  reportStall({ peer, executed }: Channel, { service, method }: RequestMessage, error: MaceKenError): void {
+    const session = this.#open.get(peer);
+    if (session === undefined) return;
+    session.reportStall({ number: executed + 1, message: `${service}.${method}`, error: String(error) });
+    this.#touchSession(session);
+  }
+
+  stallOf(peer: string): Session["stall"] {
+    return this.#open.get(peer)?.stall;
   }
 
   /** Whether this node does not read the peer's connection, because too many of its messages wait here. */

@@ -6,7 +6,8 @@ import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { joinedBy } from "../../observe/state/merged.ts";
-import { mismatchOf, readLetter } from "../../turn/state/letter-inputs.ts";
+import { isRefusedQuotaFull } from "../../turn/state/dead-letters.ts";
+import { mismatchOf, readLetter, separateShares } from "../../turn/state/letter-inputs.ts";
 import type { DeadLetter } from "../../turn/state/node-state.ts";
 import { canRetry, isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { inSlices } from "../process/slices.ts";
@@ -16,9 +17,10 @@ import { stubCounts } from "../../turn/sorted/letter-entries.ts";
 export interface MismatchReport {
   /**
    * "resent": calls of this node that it sends again by itself. "held": such calls that wait for an operator. "refused": the
-   * recent refusals by this node. "kept": the one-way messages that it has refused, and has as dead letters.
+   * recent refusals by this node. "kept": the one-way messages that it has refused, and has as dead letters. "full": the same, while there
+   * is no room for more. "stalled": the messages of this node that wait, because the peer has no room for one that it has refused.
    */
-  readonly state: "resent" | "held" | "refused" | "kept";
+  readonly state: "resent" | "held" | "refused" | "kept" | "full" | "stalled";
   /** The other node, or this one. */
   readonly peer: string;
   /** One of the messages, such as `invoices/7.charge`. The others have the same method and the same code. */
@@ -38,7 +40,9 @@ export const mergeMismatches = joinedBy<MismatchReport>(keyOf, { since: (times) 
 
 type Tally = Omit<MismatchReport, "count" | "since"> & { count: number; since: number };
 
-/** The most frequent ones. */
+const stops = ({ state }: Tally): number => Number(state === "full" || state === "stalled");
+
+/** Those that stop a channel, and then the most frequent ones. */
 export async function mismatchReports(kernel: KernelView): Promise<MismatchReport[]> {
   const { state, refusals } = kernel;
   const tallies = new Map<string, Tally>();
@@ -57,7 +61,19 @@ export async function mismatchReports(kernel: KernelView): Promise<MismatchRepor
   }
   for (const { peer, service, method, code, reason, count, since } of refusals.recent(wallMs()))
     add({ state: "refused", peer, message: `${service}.${method}`, error: `${code}: ${reason}`, count, since });
-  const frequent = [...tallies.values()].sort((a, b) => b.count - a.count).slice(0, maxReports);
+  for (const { peer, outbox } of kernel.channels.all()) {
+    const stall = kernel.peers.stallOf(peer);
+    if (stall === undefined) continue;
+    add({
+      state: "stalled",
+      peer,
+      message: stall.message,
+      error: stall.error,
+      count: outbox.length,
+      since: stall.since,
+    });
+  }
+  const frequent = [...tallies.values()].sort((a, b) => stops(b) - stops(a) || b.count - a.count).slice(0, maxReports);
   return frequent.map((tally) => ({
     ...tally,
     message: formatNames(tally.message),
@@ -66,13 +82,15 @@ export async function mismatchReports(kernel: KernelView): Promise<MismatchRepor
   }));
 }
 
-function tallyOfLetter({ state, options }: KernelView, letter: DeadLetter): Tally | undefined {
+function tallyOfLetter({ state, options, limits }: KernelView, letter: DeadLetter): Tally | undefined {
   const here = options.part?.node ?? options.name;
   const { error, at } = letter;
   const { kind, input } = readLetter(letter);
   if (kind === "request" && input.refused !== undefined) {
     const peer = input.sender.kind === "node" ? input.sender.name! : here;
-    return { state: "kept", peer, message: `${input.service}.${input.method}`, error, count: 1, since: at };
+    const isFull = input.refused.share === separateShares.oneWay && isRefusedQuotaFull(state, limits);
+    const message = `${input.service}.${input.method}`;
+    return { state: isFull ? "full" : "kept", peer, message, error, count: 1, since: at };
   }
   const mismatch = mismatchOf(letter);
   if (mismatch === undefined || !isHeldLetter(letter)) return undefined;
@@ -87,6 +105,7 @@ function tallyOfLetter({ state, options }: KernelView, letter: DeadLetter): Tall
 export function mismatchNotice({ state, peer, message, error, count, since }: MismatchReport): Attention {
   const { method } = splitHandler(message);
   const calls = count === 1 ? "1 call waits" : `${count} calls wait`;
+  const letters = count === 1 ? "1 dead letter" : `${count} dead letters`;
   const retry = "Deploy versions that fit, and then retry the dead letters that are still wanted.";
   const [what, amount, remedy] = {
     resent: [`${peer} refuses ${method}`, calls, "Deploy versions that fit. The calls then go on by themselves."],
@@ -96,7 +115,17 @@ export function mismatchNotice({ state, peer, message, error, count, since }: Mi
       count === 1 ? "1 refusal" : `${count} refusals`,
       `Roll back the change of this message, or talk to the team of ${peer}. This notice ends ten minutes after the last refusal.`,
     ],
-    kept: [`Refused ${method} of ${peer} is kept`, count === 1 ? "1 dead letter" : `${count} dead letters`, retry],
+    kept: [`Refused ${method} of ${peer} is kept`, letters, retry],
+    full: [
+      `Refused ${method} of ${peer} is kept`,
+      `${letters}, and no room for more, so further messages wait at their sender`,
+      "Deploy versions that fit, and then retry the dead letters. Dropping them also makes room.",
+    ],
+    stalled: [
+      `${peer} refuses ${method}, and has no room for more dead letters`,
+      count === 1 ? "1 message waits here" : `${count} messages wait here`,
+      `Deploy versions that fit, or retry or drop the dead letters of ${peer}. Nothing is lost.`,
+    ],
   }[state] as [string, string, string];
   const notice = { what, why: `${error}; ${amount}`, remedy, sinceMs: Date.parse(since) };
   return state === "refused" ? { level: "warn", ...notice } : { level: "bad", ...notice, see: "dead" };

@@ -48,6 +48,15 @@ export function hasRoomForLetter(
   return hasShare(dead, letterBytes, limit, service, (letter) => [ownerOf(letter), letter.bytes ?? 0]);
 }
 
+/** What a refused one-way message waits for while `isRefusedQuotaFull`. */
+export const refusedQuota = { kind: "letters", topic: separateShares.oneWay } as const;
+
+/** Whether there is no room for another refused one-way message of a configured peer, or of the node itself. */
+export function isRefusedQuotaFull({ refused }: LetterTable, limits: LetterLimits): boolean {
+  const { letters = 0, bytes = 0 } = refused?.get(separateShares.oneWay) ?? {};
+  return letters >= limits.maxDeadLetters || bytes >= limits.maxDeadLetterBytes;
+}
+
 /** The number of letters of calls that are held because of a mismatch. */
 export function countRefusedCalls({ refused }: LetterTable): number {
   return refused?.get(separateShares.heldCalls)?.letters ?? 0;

@@ -12,7 +12,7 @@ import type { Timetable } from "./timetable.ts";
 
 /** The quota that a refused one-way message counts against (work/refused-letters.ts), and the size of the message. */
 export interface RefusedShare {
-  /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. Or one of `separateShares`. */
+  /** One of `separateShares`, or "?" for the peers that are not configured. Up to 0.9.0 also a peer's name, or empty for this node. */
   readonly share: string;
   readonly bytes: number;
 }
