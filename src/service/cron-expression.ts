@@ -89,7 +89,7 @@ export function cronProblem(text: string, error: unknown): string {
 }
 
 /** For a valid expression that other schedulers read differently; undefined for any other. */
-export function cronWarning(text: string): string | undefined {
+export function misreadingOf(text: string): string | undefined {
   if (!text.includes("?")) return undefined;
   const fields = fieldsIn(text);
   const expression = `the cron expression "${fields.join(" ")}"`;

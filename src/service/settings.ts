@@ -2,7 +2,7 @@
 import { type Duration, type DurationLike, optionMs, standardDuration, unitRemedy } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { formatGiven } from "../base/visible-text.ts";
-import { checkedCron, cronWarning } from "./cron-expression.ts";
+import { checkedCron, misreadingOf } from "./cron-expression.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "./size.ts";
 import type { CronExpression } from "./turn-context.ts";
 
@@ -46,7 +46,7 @@ export function size(text: string | undefined): number {
 
 /**
  * Checks that a setting is a cron expression that `this.turn.every` can follow, and returns it as five or six fields. Throws MK_USAGE for any other
- * text, and if there is none. An expression that AWS or Quartz would read differently causes a warning of the process.
+ * text, and if there is none. An expression that AWS or Quartz would read differently causes a warning of the process, because only a timer that is stored with it can follow it.
  * @example
  * const nightly: Schedule = {
  *   cron: cron(process.env["REPORT_AT"] ?? "0 2 * * *"),
@@ -58,7 +58,7 @@ export function cron(text: string | undefined): CronExpression {
     throw new MaceKenError("MK_USAGE", `${formatGiven(text)} is not a cron expression: ${checked.problem}`, {
       remedy: 'Write minute, hour, day of the month, month and day of the week, as in "0 2 * * *", or "@daily".',
     });
-  const warning = cronWarning(checked.expression);
+  const warning = misreadingOf(checked.expression);
   if (warning !== undefined) (globalThis as WithWarnings).process?.emitWarning?.(warning, "MaceKenWarning");
   return checked.expression as CronExpression;
 }

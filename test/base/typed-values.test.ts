@@ -120,7 +120,7 @@ test("a schedule that earlier versions stored keeps its text, so a named timer i
     assert.equal(plan({ cron: text as never }, now).timetable!.cron, text);
 });
 
-test("a schedule for AWS keeps its meaning with a warning, or is refused with the cause", async () => {
+test("for a stored timer, a schedule for AWS keeps its meaning with a warning, or is refused with the cause", async () => {
   const warned = once(process, "warning");
   assert.deepEqual(nextTimes(cron("0 12 * * ? *")), nextTimes("12 * * * *"));
   assert.match((await warned)[0].message, /AWS.*write "0 12 \* \* \*"/);

@@ -1,4 +1,4 @@
-/** A key with one named timer, on a kernel whose deployments change the timer's schedule. */
+/** A key with one timer, on a kernel whose deployments change the timer's schedule. */
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Messages, type Schedule, Service } from "#maceken/index.js";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
@@ -9,7 +9,7 @@ export const ways = ["idle", "read", "upgraded", "message"] as const;
 export type Way = (typeof ways)[number];
 
 /** Stands for the text of the program. */
-let deployed: { readonly schedule: Schedule; readonly way: Way };
+let deployed: { readonly schedule: Schedule; readonly way: Way; readonly name: string | undefined };
 
 class BilledPlan extends Service {
   static readonly messages: Messages<BilledPlan> = { set: { creates: true }, all: { readOnly: true } };
@@ -24,7 +24,7 @@ class BilledPlan extends Service {
     if (deployed.way === "upgraded") this.set();
   }
   set(): void {
-    this.turn.every(this.bill, { ...deployed.schedule, name: "bill" });
+    this.turn.every(this.bill, { ...deployed.schedule, name: deployed.name });
   }
   all(): number[] {
     return this.bills;
@@ -41,8 +41,8 @@ export class Billing {
   #version = 1;
   #now: number;
 
-  constructor(start: number, schedule: Schedule, sleeps: boolean) {
-    deployed = { schedule, way: "idle" };
+  constructor(start: number, schedule: Schedule, sleeps: boolean, hasName = true) {
+    deployed = { schedule, way: "idle", name: hasName ? "bill" : undefined };
     this.node = new KernelOnFiles(this.#app(), { sleepsNow: () => sleeps });
     this.#now = this.node.kernel.clock.now;
     this.passUntil(start);
@@ -69,7 +69,7 @@ export class Billing {
   }
 
   edit(schedule: Schedule, way: Way): void {
-    deployed = { schedule, way };
+    deployed = { ...deployed, schedule, way };
     if (way === "upgraded") this.#version++;
     if (way === "message") this.node.call(`${key}.set`);
     else this.node.restart(this.#app());

@@ -96,11 +96,13 @@ export function judgeHistory(seed: number): void {
     return Math.round(one + random.fraction() * (other - one)) + random.from([-1_000, 0, 1_000]);
   };
   let current = choices[0]!;
-  const billing = new Billing(current.times[0]! - minuteMs, current.schedule, random.chance(50));
+  const hasName = random.chance(50);
+  const billing = new Billing(current.times[0]! - minuteMs, current.schedule, random.chance(50), hasName);
   const story = [`seed ${seed}, ${family}: ${JSON.stringify(current.schedule)}`];
   const edits = Array.from({ length: 1 + random.below(5) }, drawTime).sort((a, b) => a - b);
   for (const time of edits) {
-    const way = random.from(ways);
+    // Only a hook repeats a timer without a name.
+    const way = random.from(ways.filter((each) => hasName || each !== "message"));
     current = random.from(choices);
     billing.passUntil(time);
     billing.edit(current.schedule, way);

@@ -24,7 +24,7 @@ class Ledger extends Service {
   book(id: number): void {
     this.booked.push(id);
   }
-  report(to: string, count: number): void {
+  report(to: `${string}/${string}`, count: number): void {
     for (let id = 0; id < count; id++) ref<Ledger>(to).book(id);
   }
 }
@@ -93,7 +93,7 @@ test("a configured peer has the large quota in every part", async () => {
   const books = app({ version: 1 }).keyed("ledgers/:id", Ledger as new (id: string) => Ledger);
   await using system = await startSystem({ shop, books }, { parts: { books: 2 } });
   const keys = ["a", "b", "c"];
-  for (const key of keys) await system.client("shop/ledger").report(`books/ledgers/${key}`, count);
+  for (const key of keys) await system.client("shop/ledger").report(`books/ledgers.--${key}`, count);
   await system.advance("1 min");
   assert.equal(system.deadLetters("books").length, keys.length * count);
 });

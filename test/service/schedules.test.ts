@@ -52,10 +52,24 @@ test("a length of time may have a unit; what is none is refused", () => {
     assert.equal(codeOf(node.call("clock.every", [wrong])), "MK_TIMER_PERIOD", JSON.stringify(wrong));
 });
 
-test("a schedule that looks like one for AWS is noted", () => {
+test("a schedule that looks like one for AWS or Quartz, or has an abbreviation as its zone, is refused", () => {
   const { node } = clockAt("2026-01-01T00:00Z");
-  node.call("clock.every", [{ cron: "0 12 * * ? *" }]);
-  assert.match(JSON.stringify(node.node.notes), /looks like one for AWS/);
+  const refusalOf = (schedule: object): string => {
+    const { error } = node.call("clock.every", [schedule]) as { error?: { message: string; remedy: string } };
+    return error === undefined ? "" : `${error.message} ${error.remedy}`;
+  };
+  for (const cron of ["0 12 * * ? *", "0 9 ? * 2 *"]) assert.match(refusalOf({ cron }), /AWS.*write "0 /);
+  for (const days of ["2", "2-6", "6L", "6#3", "MON,4"])
+    assert.match(refusalOf({ cron: `0 0 9 ? * ${days}` }), /Quartz.*names of the days/);
+  for (const timeZone of ["BST", "bst", " IST", "EST", "CST", "CEST"])
+    assert.match(refusalOf({ cron: "0 9 * * *", timeZone }), /by a city/);
+  assert.equal(node.kernel.state.timers.size, 0);
+  for (const cron of ["0 0 9 ? * MON", "0 0 9 15 * ?", "0 0 9 * * 2"]) assert.equal(refusalOf({ cron }), "");
+  for (const timeZone of ["GMT", "utc", "CET", "Japan", "+05:30"])
+    assert.equal(refusalOf({ cron: "0 9 * * *", timeZone }), "");
+  assertTimes("0 0 9 15 * ?", "UTC", "2026-01-01T00:00Z", "09:00 09:00");
+  assert.equal(nextTime({ cron: "0 0 9 15 * ?" }, Date.parse("2026-01-01")), Date.parse("2026-01-15T09:00Z"));
+  assert.equal(nextTime({ cron: "0 0 9 ? * MON" }, Date.parse("2026-01-01")), Date.parse("2026-01-05T09:00Z"));
 });
 
 test("a delay may be as long as a program likes, and operators can still see its timer", () => {

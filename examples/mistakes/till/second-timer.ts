@@ -1,8 +1,9 @@
-/** Timers survive a restart, so each start adds another. Give the schedule a `name`. */
+/** Outside of `restarted()`, each call of `every` adds a timer. Give the schedule its `name`. */
 import { Till, tillWorld } from "../till.ts";
 
 export class AddsTimers extends Till {
-  override restarted() {
+  override sell(amount: number) {
+    super.sell(amount);
     this.turn.every(this.closeDay.bind(this), { cron: "0 2 * * *" });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Decides when a named timer fires next after it got another schedule, so that no firing is doubled or lost. A time of the new schedule is
- * skipped if its partner in the old one has fired (schedule-pairing.ts). If it has passed and its partner has not fired, it is *owed*, and
+ * Decides when a timer fires next after it got another schedule, so that no firing is doubled or lost. A time of the new schedule is
+ * skipped if its partner in the old one has passed (schedule-pairing.ts). If it has passed and its partner has not fired, it is *owed*, and
  * comes at the old time. A key that learns of the edit only when its old timer fires needs no rule of its own.
  */
 import { assert } from "../../base/assert.ts";
@@ -22,7 +22,7 @@ const dayMs = 86_400_000;
 export function continueSchedule(old: TimerState, planned: Planned, now: number): FirstFiring {
   const position = positionOf(old, now);
   const { timetable: from, slot } = position;
-  const to = planned.timetable!;
+  const to = planned.timetable ?? {};
   const last = from.cron === undefined ? slot - old.periodMs : previousTime(from, slot);
   if (to.cron === undefined)
     return { dueAt: position.hasFired ? Math.max(now, Math.min(last, now) + planned.periodMs) : planned.dueAt };
@@ -60,7 +60,7 @@ interface Edit {
 /** The periods that an overdue timer has missed count as one, as they do without an edit. */
 function positionOf(timer: TimerState, now: number): SchedulePosition {
   const { dueAt, periodMs } = timer;
-  const timetable = timer.timetable!;
+  const timetable = timer.timetable ?? {};
   if (timetable.cron === undefined) {
     const missed = Math.max(0, Math.floor((now - dueAt) / periodMs));
     return { timetable, slot: dueAt + missed * periodMs, hasFired: true };
@@ -71,9 +71,9 @@ function positionOf(timer: TimerState, now: number): SchedulePosition {
   return first?.position ?? { timetable, slot: dueAt, hasFired: first === undefined };
 }
 
-/** A yearly schedule that has never fired often stands for one date, such as that of a reminder. Another date is no move within a year. */
+/** A yearly schedule that has never fired may stand for one date, such as that of a reminder. So a new date that has passed is not owed. */
 function isOtherDate({ position, to, last, next }: Edit, partner: number): boolean {
-  if (position.hasFired || Math.abs(partner - last) < dayMs) return false;
+  if (position.hasFired || partner >= next || Math.abs(partner - last) < dayMs) return false;
   return cycleOf(to.cron!) === "year" && nextTime(to, next) - next > 360 * dayMs;
 }
 
@@ -88,7 +88,7 @@ function moveFirings({ position, to, now, next, oldDueAt }: Edit, partner: numbe
     oldSlot = nextTime(position.timetable, oldSlot);
   }
   if (owed.length > 0) return { dueAt: owed[0]!.dueAt, position, owed: owed.slice(1) };
-  return { dueAt: position.hasFired ? nextTime(to, partner) : next, position };
+  return { dueAt: nextTime(to, partner), position };
 }
 
 /** Not every time has a partner, so at most one is skipped or owed. */
@@ -97,7 +97,7 @@ function changeFrequency({ position, to, last, now, next, oldDueAt }: Edit): Fir
   const partnerOf = (time: number): number | undefined =>
     (from.cron === undefined ? undefined : partnerByRank(from, to, time, "day")) ??
     partnerByDistance(to, time, slot - last);
-  const done = hasFired ? partnerOf(last) : undefined;
+  const done = partnerOf(last);
   const pending = partnerOf(slot);
   const isOwed = pending === undefined ? oldDueAt <= now : pending <= now && pending !== done;
   if (isOwed) {

@@ -7,7 +7,7 @@ import { Cron, CronPattern } from "croner";
 import { type DurationLike, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { validateOptions } from "../../base/options.ts";
-import { cronMode as mode, cronProblem, rewrittenCron } from "../../service/cron-expression.ts";
+import { cronMode as mode, cronProblem, misreadingOf, rewrittenCron } from "../../service/cron-expression.ts";
 import type { Schedule } from "../../service/turn-context.ts";
 
 /** What a timer keeps of its schedule, beside its period. */
@@ -18,7 +18,7 @@ export interface Timetable {
   readonly timeZone?: string;
 }
 
-/** What a named cron timer keeps until it fires, so that an edit can continue its schedule (running/edited-schedules.ts). */
+/** What a cron timer with a name or a predecessor keeps until it fires, so that an edit can continue its schedule (running/edited-schedules.ts). */
 export interface FirstFiring {
   readonly dueAt: number;
   /** Absent if the timer continues no other. */
@@ -46,7 +46,7 @@ export interface Planned {
   readonly dueAt: number;
   /** For a cron expression, this is the time between its next two firings. It is only shown, and does not schedule anything. */
   readonly periodMs: number;
-  readonly timetable: Timetable | undefined;
+  readonly timetable?: Timetable | undefined;
 }
 
 const scheduleTypes = { cron: "a string", timeZone: "a string", periodMs: "anything", name: "a string" } as const;
@@ -66,6 +66,23 @@ export function plan(schedule: Schedule<DurationLike>, now: number): Planned {
   const timetable = { ...named, cron: rewrittenCron(cron), timeZone: timeZone?.trim() ?? "UTC" };
   const dueAt = nextTime(timetable, now);
   return { dueAt, periodMs: Math.max(1, nextTime(timetable, dueAt) - dueAt), timetable };
+}
+
+/** The names of three letters that mean what they say. Intl takes many more, each for one of the places that use it. */
+const plainZones = /^(?:UTC|UCT|GMT|[CEMW]ET|PRC|RO[CK])$/i;
+const zoneRemedy = 'Name the time zone by a city, such as "Europe/London" or "America/New_York", or write "UTC".';
+
+/** Errors: MK_TIMER_PERIOD for a valid schedule that would fire at other times than its author means, unless `isStored`. */
+export function refuseMisreading(
+  { timetable: { cron, timeZone = "UTC" } = {} }: Planned,
+  isStored: () => boolean,
+): void {
+  const misreading = cron && misreadingOf(cron);
+  const isAbbreviation = /^[a-z]{3}$/i.test(timeZone) && !plainZones.test(timeZone);
+  if ((misreading === undefined && !isAbbreviation) || isStored()) return;
+  if (misreading !== undefined) throw new MaceKenError("MK_TIMER_PERIOD", misreading);
+  const message = `the time zone "${timeZone}" is an abbreviation, which may stand for another place, or leave out daylight saving time`;
+  throw new MaceKenError("MK_TIMER_PERIOD", message, { remedy: zoneRemedy });
 }
 
 /** The first time after `now`. `Schedule` says what happens when the clocks change. Errors: MK_TIMER_PERIOD. */
@@ -92,7 +109,11 @@ function findNextTime(cron: string, timeZone: string, now: number): number {
     const namesEveryHour = new CronPattern(cron, undefined, { mode }).hour.every(Boolean);
     time = namesEveryHour ? nextIntervalTime(nextReading, zone, now) : nextFixedTime(nextReading, zone, now);
   } catch (error) {
-    throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" in ${timeZone} is no schedule: ${cronProblem(cron, error)}`);
+    throw new MaceKenError(
+      "MK_TIMER_PERIOD",
+      `"${cron}" in ${timeZone} is no schedule: ${cronProblem(cron, error)}`,
+      /time zone/.test(String(error)) ? { remedy: zoneRemedy } : {},
+    );
   }
   if (time === Infinity) throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" never comes`);
   return time;

@@ -2,11 +2,11 @@
  * Warns when a service has two periodic timers with the same method and arguments. It looks after the commit, because a
  * turn may set the new timer before it cancels the old one.
  */
-import { refAddress } from "../../codec/ref-value.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { TimerState } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
+import { signatureOf } from "../state/timer-signatures.ts";
 
 /** The periodic timers of one service by their signatures. Some of them may have been cancelled since. */
 interface TimerIndex {
@@ -46,35 +46,14 @@ function buildIndex(turn: ActiveTurn, service: object): void {
 }
 
 function addTimer({ state, ports }: ActiveTurn, { bySignature }: TimerIndex, timer: TimerState): void {
-  const { service, method, args } = timer;
-  const signature = `${method} ${signatureOf(args, maxDepth)}`;
+  const { service, method } = timer;
+  const signature = signatureOf(timer, 100);
   const other = bySignature.get(signature);
   bySignature.set(signature, timer);
   if (other === undefined || other === timer || state.timers.get(other.id) !== other) return;
   ports.warnOnce!(
     `a service has several periodic timers that call ${classOfService(service).name}.${method} with the same arguments, ` +
-      "and all of them fire. `every` replaces only a timer with the same `name`. " +
+      "and all of them fire. Outside of restarted(), `every` replaces only a timer with the same `name`. " +
       `\`maceken timers ls DIR --method ${method}\` lists them, and \`maceken timers cancel\` ends them`,
   );
-}
-
-const maxDepth = 4;
-const maxEntries = 20;
-const objectNumbers = new WeakMap<object, number>();
-let lastObjectNumber = 0;
-
-/**
- * Refs, dates and small plain data are compared by value, and other objects by identity. No code of the program runs.
- */
-function signatureOf(value: unknown, depth: number): string {
-  if (typeof value !== "object" || value === null) return `${typeof value} ${JSON.stringify(String(value))}`;
-  const address = refAddress(value);
-  if (address !== undefined) return address;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Date.prototype) return `date ${(value as Date).getTime()}`;
-  const keys = prototype === Object.prototype || prototype === Array.prototype ? Object.keys(value) : undefined;
-  if (keys !== undefined && keys.length <= maxEntries && depth > 0)
-    return `{${keys.sort().map((key) => `${key}:${signatureOf(Reflect.get(value, key), depth - 1)}`)}}`;
-  if (!objectNumbers.has(value)) objectNumbers.set(value, ++lastObjectNumber);
-  return `object ${objectNumbers.get(value)}`;
 }

@@ -26,7 +26,7 @@ import { keyNamed, keyOfWork, type Work, reachableFrom } from "./key-of-work.ts"
 type AnyTable = Pick<WorkTable<unknown, unknown>, "watch" | "addUncommitted" | "forgetUncommitted" | "namesWith">;
 
 export class KeyWork {
-  /** Also has the timers with a name that named services have set. */
+  /** Also has the periodic timers that named services have set. */
   readonly timers: WorkTable<number, TimerState>;
   readonly calls: WorkTable<number, ReplyState>;
   readonly suspended: WorkTable<SuspendedCall, SuspendedCall>;
@@ -52,8 +52,7 @@ export class KeyWork {
     this.#watcher = watcher;
     this.timers = new WorkTable(
       () => state().timers,
-      (timer) =>
-        keyOf(timer) ?? (timer.timetable?.name === undefined ? undefined : nameOfService(state(), timer.service)),
+      (timer) => keyOf(timer) ?? (timer.periodMs === 0 ? undefined : nameOfService(state(), timer.service)),
     );
     this.calls = new WorkTable<number, ReplyState>(() => state().calls, keyOf);
     this.suspended = new WorkTable<SuspendedCall, SuspendedCall>(() => state().suspended, keyOf);
