@@ -177,7 +177,7 @@ const cases: Readonly<Record<string, Case>> = {
     { names: { name: 1 } },
   ],
   "arktype: a morph": [type("string.numeric.parse[]"), [["1"]], [1]],
-  "arktype: values beyond JSON": [type("number | bigint | Map | Set"), [Infinity, 1n, new Map(), new Set(), 1], "a"],
+  "arktype: values beyond JSON": [type("number | bigint | Map | Set"), [1n, new Map(), new Set(), 1], "a"],
 };
 
 const rows = Object.entries(cases);

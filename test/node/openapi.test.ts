@@ -137,7 +137,7 @@ test("a type that JSON lacks allows no value and causes a warning, unless the sc
 test("a shared schema has one name, another of the same name gets its own, and every reference has a target", () => {
   const [items, second, third, fourth] = argumentsOf("/orders/replace").prefixItems;
   assert.deepEqual([items.items, second], [named("Item"), named("Item_2")]);
-  assert.deepEqual(fourth, named("orders_replace_argument_4"));
+  assert.deepEqual(fourth, named("Item_3"));
   assert.deepEqual(third.properties.below.items, named("orders_replace_argument_3"));
   assert.equal(third.properties.$ref.const, "#");
   for (const [, path] of JSON.stringify(document).matchAll(/"\$ref":"#([^"]*)"/g))

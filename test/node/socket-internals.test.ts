@@ -129,11 +129,11 @@ describe("Node still has", () => {
     assert.ok(isUpgraded(socket));
   });
 
-  test("_header of a response, and incoming and remove of a parser", options, async (t) => {
+  test("_header of a response, and incoming of a parser", options, async (t) => {
     const server = await listening(t, createHttpServer());
     const client = dial(t, server);
     const socket = await accepted(t, server);
-    assert.equal(typeof Reflect.get(socket, "parser").remove, "function");
+
     const ask = () => {
       client.write("GET / HTTP/1.1\r\nhost: here\r\n\r\n");
       return once(server, "request");

@@ -26,12 +26,6 @@ test("${name}", async () => {
 });
 `;
 
-/** Node 20 does not load files that end in .ts, and these have no types to strip. */
-const hooks = `import { readFileSync } from "node:fs";
-export const load = (url, context, next) =>
-  url.endsWith(".ts") ? { format: "module", source: readFileSync(new URL(url)), shortCircuit: true } : next(url, context);
-`;
-
 export class ToyClone {
   readonly path = temporaryDirectory("toy-clone");
   readonly #started: Started[] = [];
@@ -46,9 +40,9 @@ export class ToyClone {
       ".gitignore": "build/\nnode_modules/\n",
       "CONTRIBUTING.md": "## Finding your way\n\n| `heap`, `log` | the folder of the same name |\n",
       "build/ran": "",
+      "package.json": JSON.stringify({ engines: { node: ">=26.0.0" } }),
       "scripts/set-up.mjs": "",
-      "scripts/hooks.mjs": hooks,
-      "scripts/register.mjs": 'import { register } from "node:module";\nregister("./hooks.mjs", import.meta.url);\n',
+      "scripts/register.mjs": "",
       "scripts/tiers.mjs": tiers,
       "src/heap/heap.ts": "",
       "src/log/log.ts": "",

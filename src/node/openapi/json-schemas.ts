@@ -137,6 +137,10 @@ function markOf(piece: object): JsonSchema {
   return { [undefinedMark]: complaintOf(piece as StandardSchemaV1, undefined) === undefined };
 }
 
+interface ArkSchema extends StandardSchemaV1 {
+  readonly in: { toJsonSchema(options: object): JsonSchema };
+}
+
 /** The object with which ArkType reports a part that JSON Schema cannot express. */
 interface ArkNode {
   readonly code: string;
@@ -204,6 +208,9 @@ function required(name: string): Record<string, (schema: object, options: object
 function described(schema: StandardSchemaV1, use: Use): JsonSchema {
   const { vendor, jsonSchema } = schema["~standard"] as Partial<StandardJSONSchemaV1.Props> & { vendor: string };
   const libraryOptions = Object.hasOwn(lenient, vendor) ? lenient[vendor]!(use) : {};
+  // ArkType's description of an input leaves out `undefined`, which an answer may have.
+  if (vendor === "arktype" && use === "answer")
+    return (schema as ArkSchema).in.toJsonSchema({ target, ...libraryOptions });
   if (jsonSchema !== undefined) return jsonSchema.input({ target, libraryOptions });
   const shown = vendor === "valibot" && use === "answer" ? withVisibleFallbacks(schema) : schema;
   if (Object.hasOwn(describers, vendor)) return describers[vendor]!(shown, libraryOptions);

@@ -13,12 +13,17 @@ export function wideningFor(schema: StandardSchemaV1): (piece: JsonSchema) => Js
   if (vendor !== "zod" && vendor !== "valibot" && vendor !== "arktype") return (piece) => piece;
   const withFlags = vendor === "arktype" ? patternsWithFlags(schema) : [];
   return (piece) => {
-    const { pattern, format, minLength } = piece;
+    const { pattern, format, minLength, prefixItems, minItems = 0 } = piece;
     const wider: Record<string, unknown> = { ...piece };
     // Only Zod tells an array from an object. A Date is sent as a string.
     if (isAnyObject(piece)) wider["type"] = vendor === "zod" ? ["object", "string"] : ["object", "array", "string"];
     // JSON Schema and Zod count code points. The others count UTF-16 units, of which a code point has up to two.
     if (typeof minLength === "number" && vendor !== "zod") wider["minLength"] = Math.ceil(minLength / 2);
+    // ArkType does not say whether an optional element may be undefined, which is sent as null.
+    if (vendor === "arktype" && Array.isArray(prefixItems))
+      wider["prefixItems"] = prefixItems.map((item, at) =>
+        at < Number(minItems) ? item : { anyOf: [item, { type: "null" }] },
+      );
     if (typeof pattern !== "string") return wider;
     // Zod describes `includes` from a position with a dot, which matches no line break.
     const skipsCharacters = format === "includes" && pattern.startsWith("^.");

@@ -26,7 +26,6 @@ import {
   responseOf,
   sentHeadOf,
   type SocketHandle,
-  suspendRequestTimeouts,
 } from "./socket-internals.ts";
 
 /** How long a program may take to add its handler. It is less than the old process waits (handover/old-process.ts). */
@@ -65,6 +64,8 @@ export class ProgramServer {
   #isKeepAliveOver = false;
   /** The connections that another process has passed on. */
   readonly #inherited = new WeakSet<SocketHandle>();
+  /** Those of them that wait for their next request as long as `keepAliveTimeout` says. */
+  #keptAlive: WeakSet<Socket> | undefined;
   #onReading = (): void => {};
   readonly #reading: Promise<void> = new Promise((resolve) => (this.#onReading = resolve));
   #onHandling = (): void => {};
@@ -189,12 +190,22 @@ export class ProgramServer {
   #continueKeepAlive(socket: Socket): void {
     const { keepAliveTimeout, headersTimeout } = this.server;
     if (!this.#inherited.has(handleOf(socket)!) || (keepAliveTimeout || Infinity) <= headersTimeout) return;
-    suspendRequestTimeouts(socket);
+    this.#keptAlive ??= this.#spareUnusedConnections();
+    this.#keptAlive.add(socket);
     if (keepAliveTimeout === 0) return;
     const timer = setTimeout(() => {
       if (socket.bytesRead === 0) socket.destroy();
     }, keepAliveTimeout).unref();
     socket.once("close", () => clearTimeout(timer));
+  }
+
+  /** Returns a set whose connections have no time limit until their first request begins. Node reports that limit once, as an error of the client. */
+  #spareUnusedConnections(): WeakSet<Socket> {
+    const spared = new WeakSet<Socket>();
+    const isSpared = (_error: Error, socket: Socket): boolean =>
+      spared.has(socket) && socket.bytesRead === 0 && !socket.destroyed;
+    this.#removeListeners.push(interceptEvents(this.server, ["clientError"], () => {}, isSpared));
+    return spared;
   }
 
   // ---- a handover

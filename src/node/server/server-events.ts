@@ -6,18 +6,19 @@ export const requestEvents: readonly string[] = ["request", "checkContinue", "ch
 
 /**
  * Gives these events to `take` instead of the listeners, until the returned function is called. `pass` delivers an event,
- * now or later. This wraps `emit`, because a program may add listeners to its server at any time.
+ * now or later. `isTaken` chooses among the events. This wraps `emit`, because a program may add listeners to its server at any time.
  */
 export function interceptEvents(
   server: Server,
   events: readonly string[],
   take: (pass: () => void, ...args: any[]) => void,
+  isTaken: (...args: any[]) => boolean = () => true,
 ): () => void {
   const emit = server.emit as (event: string, ...args: unknown[]) => boolean;
   const wasWrapped = Object.hasOwn(server, "emit");
   let isOver = false;
   const intercept: typeof emit = (event, ...args) => {
-    if (isOver || !events.includes(event)) return emit.call(server, event, ...args);
+    if (isOver || !events.includes(event) || !isTaken(...args)) return emit.call(server, event, ...args);
     take(() => emit.call(server, event, ...args), ...args);
     return true;
   };

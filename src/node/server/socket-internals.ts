@@ -70,7 +70,7 @@ export function idleConnections(server: HttpServer, open: ReadonlySet<Socket>): 
 
 interface HttpSocket {
   readonly _httpMessage?: ServerResponse | null;
-  readonly parser?: { readonly incoming: IncomingMessage | null; remove?(): void } | null;
+  readonly parser?: { readonly incoming: IncomingMessage | null } | null;
 }
 
 /** Returns the response that the connection has not sent completely, if there is one. */
@@ -87,11 +87,6 @@ export function hasLaterRequest(request: IncomingMessage): boolean {
 /** The head that the response has sent, or "". `getHeader` does not know the headers that were passed to `writeHead`. */
 export function sentHeadOf(response: ServerResponse): string {
   return (response as { readonly _header?: string | null })._header ?? "";
-}
-
-/** Exempts a new connection from the server's `headersTimeout` and `requestTimeout`, until its first request begins. */
-export function suspendRequestTimeouts(socket: Socket): void {
-  (socket as HttpSocket).parser?.remove?.();
 }
 
 /** Whether the connection has left HTTP for another protocol, such as WebSocket. */
