@@ -49,6 +49,10 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
+  /** The awaits whose error a block of the function may end. */
+  readonly guarded?: readonly number[];
+  /** The fields of `this` that the function reads: anywhere, and in its `catch` and `finally` blocks. */
+  readonly reads?: readonly [all: readonly string[], inBlocks: readonly string[]];
   /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses. */
   readonly flow?: readonly [flow: string, hints: string];
   /** The sites as earlier releases may have stored them, for which the spelling of keys counted. */

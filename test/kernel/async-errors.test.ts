@@ -114,7 +114,7 @@ class Library extends Service {
       this.books++;
     }
   }
-  /** A wait between the throw and what must stay. */
+  /** A wait between the throw and the compensation. */
   async throwsLater(who: string): Promise<void> {
     this.books--;
     try {
@@ -461,12 +461,12 @@ describe("an error of its own", () => {
     const { books, notes } = errorOf("cannotBeKept", "ann", false);
     assert.deepEqual([books, notes], [1, 0]);
   });
-  it("does not undo what a block does after it has waited; what was written before the throw stays too", () => {
+  it("undoes what was written before the throw, but not what a block does after it has waited", () => {
     assert.deepEqual(errorOf("throwsLater", "ann", false), {
       code: "rejection",
       message: "closed",
       books: 1,
-      notes: 1,
+      notes: 0,
     });
   });
   it("counts as handed on when it is older than the turn", () => {

@@ -31,6 +31,7 @@ import { AwaitSites } from "./await-sites.ts";
 import { lowerFunction } from "./await-statements.ts";
 import { type Constants, constantsOfModule } from "./constant-folding.ts";
 import { FlowWriter, frameHashOf, type NamedFunctions } from "./function-flow.ts";
+import { readFields } from "./read-fields.ts";
 import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
 import { renderFunction } from "./untouched-text.ts";
@@ -386,7 +387,7 @@ class AsyncModule {
             ? []
             : [
                 `()=>${JSON.stringify(output.sites)}`,
-                `()=>({"flow":${flowName}(),${JSON.stringify(output.details).slice(1)})`,
+                `()=>({"flow":${flowName}(),${JSON.stringify({ ...output.details, reads: readFields(node, owner.definitions) }).slice(1)})`,
               ];
         // A function without awaits never waits, so its file is never shown.
         if (described.length > 0 && sourceName !== undefined) described.push(JSON.stringify(sourceName));

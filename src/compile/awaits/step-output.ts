@@ -102,8 +102,10 @@ class StepPrinter {
     const temporaries = this.#fields.flatMap(({ name, content }) =>
       "role" in content ? [[name, formatTemporary(code, content)] as const] : [],
     );
+    const guarded = [...this.#facts.keys()].flatMap(({ isGuarded, to }) => (isGuarded ? this.#numbers.get(to!)! : []));
     return {
       calls: this.#calls,
+      ...(guarded.length === 0 ? {} : { guarded }),
       ...(this.#formerSites.size === 0 ? {} : { former: [...this.#formerSites.values()] }),
       ...(temporaries.length === 0 ? {} : { temporaries: Object.fromEntries(temporaries) }),
     };

@@ -77,6 +77,8 @@ export interface Instruction {
   readonly isClosing: boolean;
   /** Whether the instruction is inside a `catch` or `finally` block. */
   readonly isInBlock: boolean;
+  /** Whether a block around the instruction may end its error. */
+  readonly isGuarded: boolean;
 }
 
 /** The slots whose value the text reads. */

@@ -5,6 +5,7 @@
 import { type RerunRules, resetForRerun } from "../contract/field-rules.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import type { Need } from "../contract/turn-result.ts";
+import type { Compensations } from "./compensations.ts";
 import { Reruns } from "./reruns.ts";
 import type { AssertionFailure, AssertionWatcher } from "../../base/assert.ts";
 import { abortTurn } from "../../async/aborted-turn.ts";
@@ -23,6 +24,8 @@ export class InputRuns implements AssertionWatcher {
   /** Whether an earlier run has used volatile fields. A wait for the disk would repeat that run too. */
   hasUsedVolatiles = false;
   knownReruns: Reruns | undefined;
+  /** Set once a call has failed whose blocks have sent something, or wait. */
+  compensations: Compensations | undefined;
   /** The first assertion that has failed in this run. It ends the node when the turn ends. */
   failedAssertion: AssertionFailure | undefined;
 
@@ -46,6 +49,12 @@ export class InputRuns implements AssertionWatcher {
   runAgain(): void {
     this.runsAgain = true;
     this.expectRepetition();
+  }
+
+  /** The turn runs again, under the control of `compensations`. */
+  runAgainFor(compensations: Compensations): void {
+    this.compensations = compensations;
+    this.runAgain();
   }
 
   expectRepetition(): void {
@@ -74,6 +83,7 @@ const rerunRules: RerunRules<InputRuns> = {
   willBeRepeated: { resetTo: false },
   hasUsedVolatiles: "kept",
   knownReruns: "kept",
+  compensations: "kept",
   failedAssertion: "kept",
   reruns: "derived",
 };

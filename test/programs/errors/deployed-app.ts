@@ -93,7 +93,7 @@ export class DeployedApp {
     this.#ledger.writeInTurn("settled", this.#effects.get(consumed.key)!, ok ? {} : { error: describeError(error) });
   }
 
-  #record({ clock, consumed, outputs, parked }: TappedTurn): void {
+  #record({ clock, consumed, parked }: TappedTurn): void {
     if (consumed.kind === "birth") return;
     const ledger = this.#ledger;
     if (parked !== undefined || consumed.kind === "restart") ledger.beginTurn(this.#name, clock.turnNumber);
@@ -103,9 +103,8 @@ export class DeployedApp {
       const facts = factsOfError(code ?? /MK_\w+/.exec(text!)?.[0] ?? /\w*/.exec(text!)![0], text!);
       ledger.writeInTurn("lettered", "", { error: facts, isHeld: "promise" in input || "origin" in input });
     }
-    const hasWarning = outputs.notes.some(({ message }) => /finally.? block/.test(message));
     const command = parked === undefined ? this.#command : undefined;
-    ledger.writeInTurn("committed", "", { ...(command && { command }), ...(hasWarning && { hasWarning }) });
+    ledger.writeInTurn("committed", "", { ...(command && { command }) });
   }
 
   /** A request to a node that is down is lost. */

@@ -12,7 +12,7 @@ export interface Ending {
   readonly isThrownHere: boolean;
   /** The call began in an earlier turn. */
   readonly hasWaited: boolean;
-  /** The error undoes its turn, unless it has left a block that has sent or waited. */
+  /** The error undoes its turn. */
   readonly isUncaught: boolean;
   readonly passage: Passage;
 }
@@ -47,5 +47,5 @@ export function endingsOf(record: Record, run: Run): Ending[] {
   });
 }
 
-/** Whether the error undoes nothing, unless its call is held. */
+/** Whether the error has left a block that has sent or waited, so that an undo could lose a compensation. */
 export const isProtected = ({ hasWaited, passage }: Ending): boolean => hasWaited && isCertain(passage);

@@ -51,7 +51,6 @@ function factsOf(what: string, words: readonly string[]): Facts {
     ...(["started", "entered", "ordered"].includes(what) && { kind: word }),
     ...(what === "performed" && { idempotencyKey: word }),
     ...(word === "held" && { isHeld: true }),
-    ...(word === "warned" && { hasWarning: true }),
     ...(word === "cancel" && { command: word }),
   } as Facts;
 }
@@ -65,8 +64,7 @@ const expired = `1 began; 1 started 2 helper; 1 awaited 9 2:within; 2 began; 2 a
 const started = "1 began; 1 started 2 helper; 2 began; 2 awaited 8; 1 returned; committed;";
 /** The first run of a turn in which the job's block sends the effect 5, and rethrows. */
 const compensated = (error: string): string => `
-  -1 resumed 9; -1 threw 3 ${error}; ->1 entered 4 catch ${error}; ->1 started 5 effect; -1 failed ${error}
-  +~1 resumed 9; +~1 threw 3 ${error}; +~>1 entered 4 catch ${error}; +~>1 started 5 effect; +~1 failed ${error}; +again;`;
+  ~1 resumed 9; ~1 threw 3 ${error}; ~>1 entered 4 catch ${error}; ~>1 started 5 effect; ~1 failed ${error}; again;`;
 const failsTwice = (call: number, error: string): string =>
   `-~${call} resumed 8; -~${call} threw 3 ${error}; -~${call} failed ${error}; -again; +${call} resumed 8; +${call} threw 3 ${error}; ${call} failed ${error};`;
 
@@ -103,20 +101,18 @@ const planted: Record<keyof typeof rules, string> = {
   "a failed direct call commits nothing": `
     1 began; 1 started 50 direct; -~50 began; +50 began; ~50 failed Rejection#3; >1 entered 4 catch Rejection#3; committed`,
   "what a block sends before its error leaves it is sent": `${waiting} ${compensated("Rejection#3")}
-    +>1 entered 4 catch Rejection#3; +1 failed Rejection#3; committed warned; -performed 5 a`,
-  "an error that has left a block that has sent or waited undoes nothing": `${waiting} ${compensated("Rejection#3")}
-    +>1 entered 4 catch Rejection#3; +>1 started 5 effect; +1 failed Rejection#3; committed; performed 5 a`,
+    >1 entered 4 catch Rejection#3; ->1 started 5 effect; 1 failed Rejection#3; committed; -performed 5 a`,
   "an error that is caught undoes nothing": `${waiting}
     +~1 changed 2; +~1 threw 3 Rejection#3; +again; -1 changed 2; -1 threw 3 Rejection#3
     >1 entered 4 catch Rejection#3; committed`,
-  "the node warns if a second run sends less than the blocks of the first": `${waiting}
+  "a letter says so if the last run sends less than the blocks of the first": `${waiting}
     ~>1 entered 4 catch MK_TIMED_OUT; ~>1 started 5 effect; ~>1 left 4; ~1 threw 3 Rejection#3; ~1 failed Rejection#3
-    again; 1 failed Rejection#3; -committed warned; +committed`,
+    again; 1 failed Rejection#3; -lettered MK_COMPENSATION_LOST; committed`,
   "a bug that is to be held sends nothing": `hold ${waiting}
     +1 resumed 9; +1 threw 3 TypeError#3; +>1 entered 4 catch TypeError#3; +>1 started 5 effect; +1 failed TypeError#3
     -~1 resumed 9; -~1 threw 3 TypeError#3; -~1 failed TypeError#3; -gave-up; -lettered TypeError#3 held; committed
     +performed 5 a; +answered 1 MK_HANDLER_FAILED#3`,
-  "a call that nobody wants is not held, unless it waits in a block": `hold ${expired}
+  "a call that nobody wants is held only in a block, or for a compensation": `hold ${expired}
     ~2 resumed 8; ~2 threw 3 TypeError#3; ~2 failed TypeError#3; +gave-up; +lettered TypeError#3 held
     -again; -2 failed TypeError#3; -lettered TypeError#3; committed`,
   "a mismatch only delays a compensation": `hold ${started}

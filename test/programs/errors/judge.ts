@@ -61,6 +61,21 @@ class Case extends Record {
     return [...last].some(([call, { what, depth }]) => what === "awaited" && depth! > 0 && this.isBelow(call, id));
   }
 
+  /** Whether a caller of the committed entry's call, up to the call `top`, was in a block when the entry was written. */
+  isBelowBlock({ call, at }: Entry, top: string): boolean {
+    const isInBlock = (id: string) => this.kept.findLast((each) => each.call === id && each.at < at)!.depth! > 0;
+    return this.ancestorsOf(call!).some((id) => this.isBelow(id, top) && isInBlock(id));
+  }
+
+  /** Whether a call has got an error of this run into a block that waits, and has run only blocks ever since. */
+  failsAfterBlock({ entries, turn }: Run): boolean {
+    const thrownAt = entries.find(({ what }) => what === "threw")?.at ?? Infinity;
+    return entries.some(({ what, depth, at, call }) => {
+      const later = this.kept.filter((entry) => entry.call === call && entry.turn > turn.number);
+      return what === "awaited" && depth! > 0 && at > thrownAt && !later.some(isOutsideOfBlocks);
+    });
+  }
+
   /** Whether the error has ended a helper that nobody awaits in its first turn. That is a bug of the helper's caller. */
   undoesCallersTurn(error: ErrorFacts): boolean {
     const isNew = ({ failure, hasWaited }: Ending) => !hasWaited && !this.isHandler(failure.id);
@@ -88,6 +103,7 @@ class Case extends Record {
 }
 
 const isOutsideOfBlocks = ({ what, depth }: Entry): boolean => depth === 0 && what !== "failed";
+const isLostCompensation = ({ error }: Entry): boolean => error!.code === "MK_COMPENSATION_LOST";
 const isOfCallee = ({ errors }: Loss): boolean => isCancellation(errors[0]);
 const isReturned = ({ owners }: Loss): boolean => owners.length > 1;
 
@@ -169,11 +185,11 @@ export const rules = {
     run.firstRuns.flatMap((first) => {
       const { isKept, entries, turn } = first;
       const uncaught = isKept ? run.endings.get(first)!.filter(({ isUncaught }) => isUncaught) : [];
-      const mayStay = ({ failure, hasWaited, passage }: Ending): boolean => {
+      const mayStay = ({ failure, hasWaited }: Ending): boolean => {
         if (!hasWaited) return false;
         // If the call has run nothing but its blocks, a second run would commit the same.
         const own = entries.filter(({ call }) => run.isBelow(call!, failure.id) && run.hasWaitedBefore(call!, turn));
-        return !own.some(isOutsideOfBlocks) || passage.isPossible;
+        return !own.some((entry) => isOutsideOfBlocks(entry) && !run.isBelowBlock(entry, failure.id));
       };
       return uncaught.filter((ending) => !mayStay(ending)).map(({ failure }) => failure);
     }),
@@ -193,7 +209,10 @@ export const rules = {
         waitersOf(id, first.view).every(({ end }) => end?.what !== "resumed");
       const hasRun = (id: string) => first.entries.some(({ call }) => call === id) && !isBystander(id);
       const second = run.kept.filter(({ turn }) => turn === first.turn.number);
-      return second.filter((entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!));
+      const isOfBlock = (entry: Entry) => failed.some(({ failure }) => run.isBelowBlock(entry, failure.id));
+      return second.filter(
+        (entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!) && !isOfBlock(entry),
+      );
     }),
 
   "after an undo, a failed call does not go on at its await": (run) =>
@@ -210,30 +229,23 @@ export const rules = {
 
   "what a block sends before its error leaves it is sent": (run) =>
     run.protectedRuns
+      .filter(({ turn }) => !turn.letters.some(isLostCompensation))
       .flatMap((first) => run.culpritsOf(first).flatMap(({ passage }) => passage.sends))
       .filter((send) => !run.hasCommitted(send)),
 
-  "an error that has left a block that has sent or waited undoes nothing": (run) =>
-    run.protectedRuns.flatMap((first) => {
-      const culprits = run.culpritsOf(first);
-      const mayBeHeld = run.teamOf(first.entries[0]!).holds && culprits.some(({ error }) => !isRejection(error));
-      return mayBeHeld || culprits.length === 0 ? [] : first.entries.filter((entry) => !run.hasCommitted(entry));
-    }),
-
   "an error that is caught undoes nothing": (run) =>
     run.undoneRuns
-      .filter((first) => run.endings.get(first)!.length === 0)
+      .filter((first) => run.endings.get(first)!.length === 0 && !run.failsAfterBlock(first))
       .flatMap(({ entries }) => entries.filter((entry) => !run.hasCommitted(entry))),
 
-  "the node warns if a second run sends less than the blocks of the first": (run) =>
+  "a letter says so if the last run sends less than the blocks of the first": (run) =>
     run.undoneRuns.flatMap((first) => {
-      const { number, commit } = first.turn;
+      const { number, letters } = first.turn;
       // A handler that fails in its first turn has no second run.
       if (first.entries[0]!.what === "began") return [];
       const sends = [...new BlockWalk(run, first).sends];
       const again = run.committed("started").filter(({ turn }) => turn === number);
-      const isWarned = run.every("committed").some(({ hasWarning, at }) => hasWarning && at <= commit!.at);
-      return sends.length > again.length && !isWarned ? [sends[0]!] : [];
+      return sends.length > again.length && !letters.some(isLostCompensation) ? [sends[0]!] : [];
     }),
 
   "a bug that is to be held sends nothing": (run) =>
@@ -249,7 +261,7 @@ export const rules = {
       return first.entries.some(({ error }) => isCancellation(error)) ? [] : bugs.map(({ failure }) => failure);
     }),
 
-  "a call that nobody wants is not held, unless it waits in a block": (run) =>
+  "a call that nobody wants is held only in a block, or for a compensation": (run) =>
     run.firstRuns.flatMap((first) => {
       const endings = first.turn.commit === undefined ? run.endings.get(first)! : [];
       const { app, at } = first.entries.at(-1)!;
@@ -258,7 +270,7 @@ export const rules = {
       const isUnwanted = ({ failure, hasLost, hasWaited }: Ending) =>
         hasLost && hasWaited && !run.waitsInBlock(failure.id, first);
       const isOwn = (letter: Entry) => endings.some(({ error }) => isSame(error, letter.error));
-      return endings.every(isUnwanted) ? letters.filter(isOwn) : [];
+      return endings.every(isUnwanted) ? letters.filter((letter) => isOwn(letter) && !isLostCompensation(letter)) : [];
     }),
 
   "a mismatch only delays a compensation": (run) =>
@@ -328,6 +340,7 @@ export function countsOf(entries: readonly Entry[], program: Program): { [what: 
       .length,
     "cancelled calls": run.committed("failed").filter(({ error }) => isCancellation(error)).length,
     letters: letters.length,
+    "calls held for a compensation": letters.filter(isLostCompensation).length,
     held: letters.filter(({ isHeld }) => isHeld).length,
     dropped: run.every("dropped").length,
   };

@@ -55,8 +55,6 @@ export interface Facts {
   readonly taken?: readonly ErrorFacts[];
   /** The letter keeps a call or a message whose caller goes on waiting. */
   readonly isHeld?: boolean;
-  /** The turn has warned of a block. */
-  readonly hasWarning?: boolean;
   /** The turn has cancelled a call or dropped a letter for an operator. */
   readonly command?: "cancel" | "drop";
   readonly idempotencyKey?: string;
