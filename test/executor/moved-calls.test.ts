@@ -366,12 +366,12 @@ describe("a call keeps variables that it does not need", () => {
     const test = new TestWorld();
     const a = test.node("a", programVersion(version(""), stored));
     test.pass(10);
-    a.ask("shop.keep", structuredClone([...args]), { key: "k" });
+    a.ask("shop.keep", [...args], { key: "k" });
     test.pass(500);
     a.restart({ app: programVersion(version("")) });
     test.pass(1000);
     a.restart({ app: programVersion(version(`return [${variables}];`)) });
-    const again = a.ask("shop.keep", structuredClone([...args]), { key: "k" });
+    const again = a.ask("shop.keep", [...args], { key: "k" });
     test.pass(2000);
     const outcome = a.answerOf(again)!;
     return outcome.ok ? outcome.value : outcome.error.message;

@@ -117,6 +117,15 @@ for (const [how, node, answer] of [
     assert.equal(run[node].service<Depot>("depot").shipped, how === "own bug" ? 0 : 1);
   });
 
+test("the arguments of a waiting call are not stored for its letter", () => {
+  const run = start();
+  run.ask("order", "own bug");
+  assert.deepEqual(
+    Array.from(run.a.kernel.state.suspended!, ({ args }) => args),
+    [undefined],
+  );
+});
+
 test("a job without a caller can be retried", () => {
   const run = start();
   assert.equal(run.ask("job"), "ok");

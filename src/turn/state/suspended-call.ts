@@ -22,7 +22,7 @@ export class SuspendedCall implements Waiter {
   /** When it was suspended first, in ms of the node's clock. */
   readonly since: number;
   readonly promise: DurablePromise;
-  /** The arguments, for a dead letter. Absent if there are none, or if a failure would leave no letter. */
+  /** The arguments, for a dead letter. Absent if there are none, or if a caller waits and the program has not said "hold". */
   declare args?: readonly unknown[];
   /**
    * Given while a call that was made with `finalCall` has had no effect (running/clean-calls.ts): the promises that it
