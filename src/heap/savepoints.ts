@@ -20,6 +20,7 @@ import { hasOnlyVolatileWrites } from "./rollback/volatile-writes.ts";
 interface Savepoint {
   readonly reentryCount: number;
   readonly writeCount: number;
+  readonly unwatchedCount: number;
   readonly undoCount: number;
   readonly dirtyCount: number;
   readonly releasedConstantCount: number;
@@ -54,6 +55,7 @@ export class Savepoints {
     this.#open.push({
       reentryCount: this.#reentryCount,
       writeCount: this.#log.writeCount,
+      unwatchedCount: this.#log.unwatchedCount,
       undoCount: this.#undos.length,
       dirtyCount: this.#heap.dirty.count,
       releasedConstantCount: this.#heap.constants.releasedCount,
@@ -119,7 +121,9 @@ export class Savepoints {
     for (const undo of undos.reverse()) undo();
     if (!undone.isComplete || sharedWriteCount() !== savepoint.sharedWriteCount) return false;
     if (undone.reordered.some((entry) => this.#mayBeIterated(entry, running))) return false;
-    return this.#reentryCount === savepoint.reentryCount || !this.#newObjects.findMissed();
+    const isSuspect =
+      this.#reentryCount > savepoint.reentryCount || this.#log.unwatchedCount > savepoint.unwatchedCount;
+    return !this.#newObjects.findMissed(isSuspect);
   }
 
   get #innermost(): Savepoint {

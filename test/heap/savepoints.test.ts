@@ -564,6 +564,30 @@ describe("whether a rollback is exact", () => {
       assert.equal(savepoints.rollBack([root.caller]), false);
     });
   });
+
+  for (const [what, failures, make, change] of [
+    ["an array", 0, (values: number[]) => values, (results: any) => results.push(1)],
+    ["an array, after many failed calls", 300, (values: number[]) => values, (results: any) => results.push(1)],
+    ["a Set", 0, (values: number[]) => new Set(values), (results: any) => results.add(1)],
+  ] as const)
+    it(`is not if a callee has reached such a write through a shared object: ${what}`, () => {
+      const shared = {};
+      const harness = HeapHarness.planted({ caller: { shared }, callee: { shared } });
+      harness.undone((root: any) => {
+        root.many = range(20_000);
+        const savepoints = new Savepoints(harness.heap);
+        const call = (_: number, at: number): number => {
+          savepoints.begin(undefined);
+          if (at < failures) assert.equal(savepoints.rollBack([root.caller]), true);
+          else savepoints.release();
+          return 0;
+        };
+        root.caller.shared.results = make(range(failures + 10).map(call));
+        savepoints.begin(undefined);
+        change(root.callee.shared.results);
+        assert.equal(savepoints.rollBack([root.caller]), false);
+      });
+    });
 });
 
 describe("a snapshot that is writing a large Map loses no key", () => {

@@ -33,6 +33,8 @@ const recentSearches = 4;
 /** When those searches have visited this many values in huge objects, they leave out such objects. */
 const maxRecentValues = 200_000;
 const minHugeSize = 1_000;
+/** The searches after rollbacks have that budget again. One counts as at most this many values, so it lasts for 100 or more. */
+const maxChargeOfSearch = 2_000;
 /** From this many values on, an object is worth keeping key by key. */
 export const minLargeValues = 64;
 
@@ -95,6 +97,7 @@ export class NewObjects {
   #sizes: WeakMap<object, number> | undefined;
   #budget = initialBudget;
   #recentBudget = maxRecentValues;
+  #missedBudget = maxRecentValues;
   #visitedCount = 0;
   #visitedChars = 0;
   #bytesPerSweep = minSweepBytes;
@@ -275,10 +278,16 @@ export class NewObjects {
     this.#setKeys = [];
   }
 
-  /** Call it after a rollback. Returns whether the state has an object that was not watched when the savepoint began. */
-  findMissed(): boolean {
-    const first = this.#found.length;
+  /**
+   * Call it after a rollback. Returns whether the state has an object that was not watched when the savepoint began.
+   * `isSuspect`: the call has written to an unwatched object, or called back. Other calls can only have changed an
+   * unwatched Map or Set, which announces nothing, and share a budget.
+   */
+  findMissed(isSuspect: boolean): boolean {
+    if (!isSuspect && this.#missedBudget < 0) return false;
+    const [first, before] = [this.#found.length, this.#visitedCount];
     for (const call of this.#calls) if (call.mayHaveMissed) this.#search(call.searched);
+    if (!isSuspect) this.#missedBudget -= Math.min(this.#visitedCount - before, maxChargeOfSearch);
     return this.#found.length > first;
   }
 

@@ -50,6 +50,8 @@ export class UndoLog implements WriteObserver {
   readonly #onFinish: () => void;
   readonly #open: OpenSavepoint[] = [];
   #writeCount = 0;
+  /** Grows with the announcements for objects that are neither stored nor watched. */
+  unwatchedCount = 0;
 
   /** `onFinish` is called at the end of the turn, when all collections are in their true order. */
   constructor(heap: LoggedHeap, newObjects: NewObjects, onFinish: () => void) {
@@ -129,7 +131,11 @@ export class UndoLog implements WriteObserver {
 
   observes(object: object): boolean {
     const shape = shapeIn(object);
-    if (shape === undefined) return this.#newObjects.has(object);
+    if (shape === undefined) {
+      const isWatched = this.#newObjects.has(object);
+      if (!isWatched) this.unwatchedCount++;
+      return isWatched;
+    }
     // The barrier refuses the write.
     if (isReading()) return false;
     if (shape !== constantShape) return shape.heap === this.#heap;
