@@ -96,7 +96,11 @@ for (const more of [[], ["--parts", "4"]])
       assert.match(stderr, warning);
     }
     assert.equal((await desk.json("dead", "drop", "data", "--service", "orgs/acme/tickets")).done, 2);
-    assert.match((await desk.ask("calls", "ls", "data", "--older-than", "30")).stderr, /no unit, so it means seconds/);
+    for (const action of ["ls", "cancel"]) {
+      const { code, stderr } = await desk.ask("calls", action, "data", "--older-than", "30");
+      assert.notEqual(code, 0);
+      assert.match(stderr, /has no unit; write 30s for seconds, or 30d for days/);
+    }
     for (const age of ["0", "30s"])
       assert.equal((await desk.ask("calls", "ls", "data", "--older-than", age)).stderr, "");
   });

@@ -48,9 +48,12 @@ test("UTF-16 is refused as that, whichever way round and with a mark or without"
       });
 });
 
-test("in another encoding the module runs, and a warning names the line where characters are lost", () => {
-  const latin = compiled("c.ts", Buffer.from(text, "latin1"));
-  assert.match(latin, /emitWarning.*c\.ts:2: characters are lost here, because the file is not saved as UTF-8/);
+test("another encoding is refused with the line where characters are lost", () => {
+  assert.throws(() => compiled("c.ts", Buffer.from(text, "latin1")), {
+    code: "MK_COMPILE_FAILED",
+    message: /c\.ts:2: the file is not saved as UTF-8/,
+    remedy: /Save it as UTF-8/,
+  });
   assert.doesNotMatch(compiled("d.ts", Buffer.from(text.replace("ë", "e"), "latin1")), /emitWarning/, "a comment only");
   assert.doesNotMatch(compiled("e.ts", Buffer.from(`export const lost = "\ufffd";`)), /emitWarning/, "written so");
 });

@@ -35,7 +35,7 @@ export function filterOf(command: CommandSpec, input: CommandInput): WorkFilter 
   for (const [option, value] of Object.entries(filter)) if (value === "") throw usage(command, `--${option} is empty`);
   if ((lists["ID"] ?? []).length > 0) throw usage(command, "IDs and filters exclude each other");
   if (numberIn(values["older-than"] ?? "") > 0)
-    printWarning(`--older-than ${seconds} has no unit, so it means seconds; for days, write ${seconds}d`);
+    throw usage(command, `--older-than ${seconds} has no unit; write ${seconds}s for seconds, or ${seconds}d for days`);
   return filter;
 }
 

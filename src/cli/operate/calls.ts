@@ -59,7 +59,7 @@ export const command: CommandSpec = {
       unit: "s",
       min: 0,
       value: "TIME",
-      help: "only calls with a present wait at least this old, such as 30d; a bare number is seconds",
+      help: "only calls with a present wait at least this old, such as 90s or 30d",
     },
     ...filterOptions,
     deferred: { type: "boolean", help: "list only the deferred calls" },

@@ -121,6 +121,8 @@ export function compileModule({
   const isRestored = given !== undefined && stripped !== undefined;
   const position = (offset: number): number =>
     stripped?.map === undefined ? offset : originalOffset(text, typeless, offset, stripped.map);
+  const lost = isMisread ? lostCharacter(typeless, written.comments()) : undefined;
+  if (lost !== undefined) throw notUtf8(filename, lineAt(text, position(lost)));
   const durable = refusing("MK_AWAIT_UNSUPPORTED", filename, text, position, () => {
     if (!typeless.includes("async") || !isOwnModule(filename, typeless)) return undefined;
     return makeDurable({
@@ -182,12 +184,6 @@ export function compileModule({
     warnings.set(warningAt(position(offset), message), condition);
   for (const { offset, message } of barrier.warnings)
     warnings.set(warningAt(offsetInScript(offset), message), undefined);
-  const lost = isMisread ? lostCharacter(typeless, written.comments()) : undefined;
-  if (lost !== undefined)
-    warnings.set(
-      warningAt(position(lost), "characters are lost here, because the file is not saved as UTF-8"),
-      undefined,
-    );
   const prelude = loadRuntime + (stripped?.helper ?? "") + barrier.prelude + warningText(warnings);
   if (edits.empty && prelude === "") {
     return { code: script, map: stripped?.map === undefined ? null : { ...stripped.map, sources: [filename] } };

@@ -23,13 +23,14 @@ export function refuseUtf16(filename: string, text: string): void {
 }
 
 /** The error for a text that cannot be compiled because characters were lost. */
-export function notUtf8(filename: string): MaceKenError {
-  return encodingError(filename, "the file is not saved as UTF-8", "Save it as UTF-8.");
+export function notUtf8(filename: string, line?: number): MaceKenError {
+  return encodingError(filename, "the file is not saved as UTF-8", "Save it as UTF-8.", line);
 }
 
-function encodingError(filename: string, problem: string, remedy: string): MaceKenError {
-  const details = { file: filename, line: 1, column: 1, problem };
-  return withoutStack(new MaceKenError("MK_COMPILE_FAILED", `${filename}: ${problem}`, { remedy, details }));
+function encodingError(filename: string, problem: string, remedy: string, line?: number): MaceKenError {
+  const place = line === undefined ? filename : `${filename}:${line}`;
+  const details = { file: filename, line: line ?? 1, column: 1, problem };
+  return withoutStack(new MaceKenError("MK_COMPILE_FAILED", `${place}: ${problem}`, { remedy, details }));
 }
 
 /**
