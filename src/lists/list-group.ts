@@ -10,6 +10,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import type { Group, ListPage, Pageable } from "../service/list.ts";
 import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
+import { mustWait } from "../turn/running/needs.ts";
 import { startSleep } from "../turn/running/turn-facade.ts";
 import { listsOf, type RowSource } from "../turn/current/turn-keys.ts";
 import {
@@ -36,6 +37,8 @@ import {
   readPage,
   withinGroup,
 } from "./list-pages.ts";
+import { requireTypes, typesOfBound } from "./bound-types.ts";
+import { encodeSortable } from "./rows/sortable.ts";
 import { noteRowsRead } from "./rows/live-rows.ts";
 
 type Page = ListPage<unknown>;
@@ -137,10 +140,11 @@ function readUnlessOutdated(
     isStale = false,
   } = lists.sources(turn, list, { owner: owner ?? undefined, groups, positionsIn });
   if (hasMoved || (computedIn !== undefined && mayBeInOldOrder(turn, list, range))) return undefined;
-  const { rows, last, read, mismatch } = readPage(merge(sources), group, range);
-  if (mismatch !== undefined) lists.rangeWarnings.warn(turn, list, mismatch);
+  const { rows, last, read } = readPage(merge(sources), group, range);
+  // Later pages may find that their reader has removed all rows of the bound's type.
+  if (range.generation === undefined) requireTypes(list, sources, groups, range.boundTypes, rows.length > 0);
   const age = computedIn === undefined ? { generation: currentGeneration(turn.state) } : provisionalAge(computedIn);
-  return { rows, last, read, mismatch, sources, age, isStale };
+  return { rows, last, read, sources, age, isStale };
 }
 
 /** During a rebuild for a new order: whether the range has a position from before it, or from a stale page. */
@@ -177,6 +181,13 @@ interface LoopRange extends Range {
   readonly fixedEnd?: true;
   /** Null once the loop has been reported as endless. */
   readonly progress?: Progress | null;
+  /** What releases up to 0.9.0 have stored in place of `boundTypes`. */
+  readonly types?: { readonly from?: string; readonly below?: string };
+}
+
+function withBoundTypes(range: LoopRange): LoopRange {
+  const example = { "a boolean": true, "a number": 0, "a string": "" }[range.types?.below ?? range.types?.from ?? ""];
+  return example === undefined ? range : { ...range, boundTypes: typesOfBound(encodeSortable(example)!) };
 }
 
 interface Progress {
@@ -258,9 +269,16 @@ class PageRead implements Waiter {
 
   settled(ok: boolean, error: unknown): void {
     if (!ok) return settle(this.result, false, error);
-    const { group, range } = this.pages;
-    if (range === null) return settle(this.result, true, { done: true, value: undefined });
-    const page = readUnlessOutdated(group, [group.group], range);
+    const { group } = this.pages;
+    if (this.pages.range === null) return settle(this.result, true, { done: true, value: undefined });
+    const range = withBoundTypes(this.pages.range);
+    let page: ReadPage | undefined;
+    try {
+      page = readUnlessOutdated(group, [group.group], range);
+    } catch (thrown) {
+      if (!(thrown instanceof MaceKenError) || mustWait(activeTurn("a list"), thrown)) throw thrown;
+      return settle(this.result, false, thrown);
+    }
     if (page === undefined)
       return settle(this.result, false, range.hasBegun === true ? outdatedLoop(group) : outdatedCursor(group));
     const { rows } = page;

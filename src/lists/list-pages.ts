@@ -12,7 +12,8 @@ import type { RowRange } from "../turn/state/live-reads.ts";
 import { afterAll } from "../turn/state/sorted-texts.ts";
 import { olderAge, type PositionAge, provisionalAge } from "./rows/generations.ts";
 import { encodeOrder, positionOfRow, valueOfRow } from "./rows/row-format.ts";
-import { endOfSequence, terminator, typeOfSortable } from "./rows/sortable.ts";
+import { endOfSequence, terminator } from "./rows/sortable.ts";
+import { type BoundType, typedSpans, typesOfBound } from "./bound-types.ts";
 
 const defaultLimit = 100;
 const maxLimit = 1_000;
@@ -26,8 +27,8 @@ export interface Range extends PositionAge {
   readonly limit: number;
   /** How many rows are skipped. Only a single page has it. */
   readonly offset?: number;
-  /** The types of the program's bounds, which positions may have replaced. Absent if 0.4.0 has made the range. */
-  readonly types?: BoundTypes;
+  /** What the program's bounds demand, also after positions have replaced them. Absent without bounds. */
+  readonly boundTypes?: readonly BoundType[];
 }
 
 export type LoopBounds = Bounds<unknown> & { readonly fixedEnd?: boolean | undefined };
@@ -45,19 +46,12 @@ const commonTypes: OptionTypes<Bounds<unknown>> = {
 const pageTypes: OptionTypes<PageBounds> = { ...commonTypes, offset: ["a number", null] };
 const loopTypes: OptionTypes<LoopBounds> = { ...commonTypes, fixedEnd: ["a boolean", null] };
 
-interface BoundTypes {
-  readonly from: string | undefined;
-  readonly below: string | undefined;
-}
-
 export interface PageOfRows {
   readonly rows: unknown[];
   /** The position of the last row, if more rows follow. */
   readonly last: string | undefined;
   /** Only changes of rows in this range can change the page. */
   readonly read: RowRange;
-  /** For people: the page has a row whose order is of another type than a bound. */
-  readonly mismatch: string | undefined;
 }
 
 interface EncodedPage extends Pick<PageOfRows, "last" | "read"> {
@@ -75,10 +69,20 @@ function rangeOf(id: string, bounds: Bounds<unknown> | undefined, takesPlaces = 
   const size = limit ?? (isCursorGiven(until) ? maxLimit : defaultLimit);
   if (!Number.isInteger(size) || size < 1 || size > maxLimit) throw refuse(`the limit ${size}`);
   // JSON turns an argument that was left out into null, so null means no bound.
-  const start = from === undefined || from === null ? "" : encodeOrder(from, refuse);
-  const end = below === undefined || below === null ? afterAll : encodeOrder(below, refuse);
-  const types = { from: typeOfSortable(start), below: typeOfSortable(end) };
-  const range: Range = { from: start, below: end, reverse: Boolean(reverse), limit: size, types };
+  const [start, end] = [from, below].map((bound) =>
+    bound === undefined || bound === null ? undefined : encodeOrder(bound, refuse),
+  );
+  const boundTypes = [...typesOfBound(start ?? ""), ...typesOfBound(end ?? "")];
+  if (boundTypes.some((a) => boundTypes.some((b) => a.prefix === b.prefix && a.type !== b.type)))
+    throw invalidBounds(id, "bounds of different types", "Give `from` and `below` the type of the list's `order`.");
+  const spans = typedSpans({ from: start ?? "", below: end ?? afterAll }, boundTypes);
+  const range: Range = {
+    from: spans[0]?.from ?? "",
+    below: spans.at(-1)?.below ?? "",
+    reverse: Boolean(reverse),
+    limit: size,
+    ...(boundTypes.length > 0 && { boundTypes }),
+  };
   const rest = isCursorGiven(after) ? rangeAtCursor(id, range, "after", after, takesPlaces) : range;
   return isCursorGiven(until) ? rangeAtCursor(id, rest, "until", until, takesPlaces) : rest;
 }
@@ -171,7 +175,7 @@ export function invalidCursor(why: string, bound = "after"): Rejection {
 
 export function readPage(sources: readonly RowSource[], group: string, range: Range): PageOfRows {
   const { rows, last, read } = findPage(sources, group, range);
-  return { rows: rows.map((row) => valueOfRow(row, group)), last, read, mismatch: findMismatch(rows, group, range) };
+  return { rows: rows.map((row) => valueOfRow(row, group)), last, read };
 }
 
 export function positionsOfPage(sources: readonly RowSource[], group: string, range: Range): string[] {
@@ -184,35 +188,22 @@ function findPage(sources: readonly RowSource[], group: string, range: Range): E
   let start = group + from;
   let end = group + below;
   let found: string[] = [];
-  for (const source of sources) {
-    // One more row shows whether there is a next page.
-    const read = reverse ? source.last(limit + 1, start, end) : source.first(limit + 1, start, end);
-    if (read.length === 0) continue;
-    found = found.length === 0 ? read : withoutRepeats(merged([...found, ...read], reverse), group, limit + 1);
-    // Later sources need not search beyond a full page.
-    if (found.length > limit && reverse) start = found[limit]!;
-    else if (found.length > limit) end = found[limit]!;
-  }
+  const spans = typedSpans(range, range.boundTypes);
+  for (const source of sources)
+    for (const span of spans) {
+      const low = group + span.from > start ? group + span.from : start;
+      const high = group + span.below < end ? group + span.below : end;
+      if (low >= high) continue;
+      // One more row shows whether there is a next page.
+      const read = reverse ? source.last(limit + 1, low, high) : source.first(limit + 1, low, high);
+      if (read.length === 0) continue;
+      found = found.length === 0 ? read : withoutRepeats(merged([...found, ...read], reverse), group, limit + 1);
+      // Later sources need not search beyond a full page.
+      if (found.length > limit && reverse) start = found[limit]!;
+      else if (found.length > limit) end = found[limit]!;
+    }
   const last = found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined;
   return { rows: found.slice(offset, limit), last, read: { first: start, last: end } };
-}
-
-export function findMismatch(rows: readonly string[], group: string, range: Range): string | undefined {
-  if (rows.length === 0) return undefined;
-  const types = range.types ?? typesOfOldLoop(range);
-  // Rows are sorted by type, so the first and the last one are enough.
-  for (const row of [rows[0]!, rows.at(-1)!]) {
-    const type = typeOfSortable(row.charAt(group.length));
-    const bound = (["below", "from"] as const).find((name) => types[name] !== undefined && types[name] !== type);
-    if (bound !== undefined)
-      return `has a row whose order is ${type}, although its bound \`${bound}\` is ${types[bound]}`;
-  }
-  return undefined;
-}
-
-/** Only the end towards which a loop reads is still the program's bound. */
-function typesOfOldLoop({ from, below, reverse }: Range): BoundTypes {
-  return reverse ? { from: typeOfSortable(from), below: undefined } : { from: undefined, below: typeOfSortable(below) };
 }
 
 function merged(rows: string[], reverse: boolean): string[] {

@@ -35,12 +35,12 @@ import { StaleReads } from "./rebuild/stale-reads.ts";
 import { Corrections } from "./rebuild/corrections.ts";
 import { ListPasses } from "./rebuild/list-passes.ts";
 import { ListReview } from "./rebuild/list-review.ts";
-import { RangeWarnings } from "./range-warnings.ts";
+import { findMissing, listIncomplete, noteMissing, notePresent } from "./rows/missing-keys.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./rows/row-format.ts";
 import { type KeyRowsInTurn, rowsInGroupsOf, StagedRows } from "./staged-rows.ts";
 import {
   awaitsRebuild,
-  noteLeftOut,
+  reportLeftOut,
   storedList,
   StoredLists,
   tryComputeRows,
@@ -48,6 +48,7 @@ import {
   hasPass,
   isAheadOf,
 } from "./rows/stored-lists.ts";
+import { noteListsRead } from "./rows/live-rows.ts";
 import { rowsOfSleeper } from "./rows/sleeper-rows.ts";
 import { awaitsUpgrade } from "../turn/sorted/code-tags.ts";
 
@@ -63,7 +64,6 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly review: ListReview;
   readonly corrections: Corrections;
   readonly staleReads: StaleReads;
-  readonly rangeWarnings = new RangeWarnings();
   readonly scans: ListScans;
   readonly #kinds: Kinds;
   /** False on a standby, which has the stored rows but no indexes. */
@@ -81,7 +81,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     this.#kinds = kinds;
     this.#isIndexed = isIndexed;
     this.stored = new StoredLists(kinds, names, watcher, sleepers);
-    this.scans = new ListScans(this.stored, this.rangeWarnings, (turn, id, owner) => this.#rowsToScan(turn, id, owner));
+    this.scans = new ListScans(this.stored, (turn, id, owner) => this.#rowsToScan(turn, id, owner));
     this.passes = new ListPasses(this.stored);
     this.review = new ListReview(this.stored, this.passes);
     this.corrections = new Corrections(this.stored, this.passes);
@@ -93,7 +93,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     this.#staged = undefined;
     this.corrections.forgetTurn();
     this.staleReads.forgetTurn();
-    this.rangeWarnings.forgetTurn();
+    this.scans.warnings.forgetTurn();
     this.scans.cache.forgetTurn();
   }
 
@@ -137,6 +137,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (rebuilt !== undefined) this.corrections.note(turn, list, key, rebuilt, entered.copy?.sleeper);
     const { computedRows: known } = entered;
     this.#write(turn, list, entered, known?.has(list) === true ? known.get(list) : computeRows(turn, list, key));
+    notePresent(turn, list.id, key.name);
   }
 
   /** The rows of a key that sleeps on after a visit stay on disk. */
@@ -159,8 +160,10 @@ export class Lists implements TurnLists<ActiveTurn> {
     const entered = turn.entered.find(key.service)!;
     const before = this.#rowsBeforeTurn(turn, list, entered);
     if (hasFailed && (before !== undefined || stored.hasFailed !== true))
-      noteLeftOut(turn, stored, rows, `This key is missing from the list ${list.id} until the function is repaired`);
-    if (!hasFailed) {
+      reportLeftOut(turn, rows, `This key is missing from the list ${list.id} until the function is repaired`);
+    if (hasFailed) noteMissing(turn, list.id, key.name);
+    else {
+      notePresent(turn, list.id, key.name);
       const rebuilt = this.#fresh.get(turn)?.atEntry(list, entered) ?? { before, after: rows };
       this.corrections.note(turn, list, key, rebuilt, entered.copy?.sleeper);
     }
@@ -284,7 +287,8 @@ export class Lists implements TurnLists<ActiveTurn> {
       if (!hasRightGroups && !this.passes.requireDone(stored.rebuild, list, prefix)) return true;
       if (stored.comparison?.holds !== undefined && !this.passes.requireDone(stored.comparison, list, prefix))
         return true;
-      return this.#entersOccupied(turn, list, key, before, rows);
+      const owner = list.isGlobal ? undefined : key.params[0];
+      return this.#findMissing(turn, list, owner) !== undefined || this.#entersOccupied(turn, list, key, before, rows);
     });
   }
 
@@ -309,7 +313,10 @@ export class Lists implements TurnLists<ActiveTurn> {
     const { sources, isComplete } = this.#storedRows(turn, list.id, owner);
     if (comparison?.holds !== undefined) this.#requireCompared(turn, list, owner);
     if (!isComplete && atEntry !== undefined) throw waitForRebuild(turn, list, owner);
-    return groups.some((group) => countRows(sources, group) > 0);
+    if (groups.some((group) => countRows(sources, group) > 0)) return true;
+    // A key that is missing itself may come back. The others are checked against it when they do.
+    if (!storedList(turn.state, list.id).missing?.has(key.name)) this.requireAllKeys(turn, list.id, owner);
+    return false;
   }
 
   /** Before the turn ends or erases keys. An upgrade that removes its key has changed the key's rows too. */
@@ -330,6 +337,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     for (const list of this.#kinds.keyOf(name)?.kind.lists ?? []) {
       count += rowsIn(storedList(turn.state, list.id).rows.get(name)).length;
       this.stored.write(turn, list, name, undefined);
+      notePresent(turn, list.id, name);
     }
     return count;
   }
@@ -337,8 +345,10 @@ export class Lists implements TurnLists<ActiveTurn> {
   /** Like `remove`, for a sleeper. */
   removeAsleep(turn: ActiveTurn, sleeper: Sleeper): number {
     let count = 0;
-    for (const list of this.#kinds.keyOf(sleeper.name)?.kind.lists ?? [])
+    for (const list of this.#kinds.keyOf(sleeper.name)?.kind.lists ?? []) {
       count += rowsIn(this.stored.writeAsleep(turn, list, sleeper, undefined)).length;
+      notePresent(turn, list.id, sleeper.name);
+    }
     return count;
   }
 
@@ -403,14 +413,47 @@ export class Lists implements TurnLists<ActiveTurn> {
 
   isStale(turn: ActiveTurn, id: string, owner: string | undefined): boolean {
     const list = this.#kinds.lists.get(id);
-    return list !== undefined && this.#isIndexed && this.staleReads.admit(turn, list, owner);
+    if (list === undefined || !this.#isIndexed) return false;
+    return this.staleReads.admit(turn, list, owner) || this.#findMissing(turn, list, owner) !== undefined;
+  }
+
+  requireAllKeys(turn: ActiveTurn, id: string, owner: string | undefined): void {
+    const missing = this.#findMissing(turn, this.#kinds.lists.get(id)!, owner);
+    if (missing !== undefined) throw listIncomplete(id, missing);
+  }
+
+  /** Hooks are never refused, because the repair of a key may need the node to start and its owner to wake. */
+  #findMissing(turn: ActiveTurn, list: DeclaredList, owner: string | undefined): string | undefined {
+    const stored = storedList(turn.state, list.id);
+    if (stored.hasFailed !== true && stored.copies === undefined) return undefined;
+    if (turn.sender.kind === "birth" || turn.entered.isUpgrading || turn.entered.isRestarting) return undefined;
+    if (owner !== undefined && this.#hasErasedOwner(turn, list, owner)) return undefined;
+    noteListsRead(turn);
+    return findMissing(stored, owner === undefined ? "" : prefixBelow(list.kind, owner), (name) => {
+      const fate = turn.entered.findByName(name, turn.state.keyed!)?.fate ?? "kept";
+      return fate !== "kept" || this.#staged?.get(list)?.get(name) !== undefined;
+    });
+  }
+
+  /** Only a message that cannot act on them gets rows of a list that lacks keys. Returns whether it does. */
+  #admitIncomplete(turn: ActiveTurn, id: string, owner: string | undefined): boolean {
+    const missing = this.#findMissing(turn, this.#kinds.lists.get(id)!, owner);
+    if (missing !== undefined && !turn.request.onlyReads) throw listIncomplete(id, missing);
+    return missing !== undefined;
   }
 
   count(turn: ActiveTurn, id: string, owner: string | undefined, group: string): number {
-    return countRows(this.#storedRows(turn, id, owner).sources, group);
+    const { sources } = this.#storedRows(turn, id, owner);
+    this.requireAllKeys(turn, id, owner);
+    return countRows(sources, group);
   }
 
   sources(turn: ActiveTurn, id: string, query: PageQuery): PageSources {
+    const sources = this.#sourcesOfPage(turn, id, query);
+    return this.#admitIncomplete(turn, id, query.owner) ? { ...sources, isStale: true } : sources;
+  }
+
+  #sourcesOfPage(turn: ActiveTurn, id: string, query: PageQuery): PageSources {
     const rows = this.#storedRows(turn, id, query.owner);
     if (rows.isComplete || rows.isStale === true) return rows;
     const list = this.#kinds.lists.get(id)!;
@@ -423,8 +466,9 @@ export class Lists implements TurnLists<ActiveTurn> {
   /** A selection looks at the values of all rows in its range, so it also waits for a rebuild that keeps the groups. */
   #rowsToScan(turn: ActiveTurn, id: string, owner: string | undefined): ScanSources {
     const rows = this.#storedRows(turn, id, owner);
-    if (rows.isComplete || rows.isStale === true) return rows;
-    throw waitForRebuild(turn, this.#kinds.lists.get(id)!, owner);
+    if (!rows.isComplete && rows.isStale !== true) throw waitForRebuild(turn, this.#kinds.lists.get(id)!, owner);
+    this.#admitIncomplete(turn, id, owner);
+    return rows;
   }
 
   /** Postpones the turn unless at least the groups are right, or it may read stale rows. */
@@ -445,7 +489,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     const isDone = this.passes.requireDone(stored.rebuild, list, prefix);
     // The first turn of a process cannot wait, because the rebuild comes after it.
     if (turn.sender.kind === "birth") {
-      const isRight = isDone && !this.review.suspectsUpgraded(list);
+      const isRight = isDone && !this.review.suspectsRows(list);
       const own = isRight ? this.stored.sourcesOf(turn, [stored]) : this.#sourcesAtStart(turn, list, prefix);
       return complete([...own, ...this.stored.sourcesOf(turn, copies)]);
     }
@@ -453,7 +497,12 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (turn.entered.isUpgrading) {
       // This ends a batch of the pass, so the next upgrade that reads a list sees the new rows of this key.
       turn.keys!.adopt(turn, turn.entered.currentKey!);
-      if (isDone || stored.rebuild!.isForUpgrade === true) return complete(this.stored.sourcesOf(turn, [stored]));
+      // Computing all rows for each of their own keys would take quadratic time.
+      const ofCode =
+        stored.comparison?.holds === "entrants" && turn.entered.currentPath(this.#kinds)?.kind !== list.kind;
+      const isCompared = !ofCode || this.passes.requireDone(stored.comparison, list, prefix);
+      if (isCompared && (isDone || stored.rebuild!.isForUpgrade === true))
+        return complete(this.stored.sourcesOf(turn, [stored]));
       return complete([this.#computeNow(turn, list, prefix, () => this.stored.names.withPrefix(list.kind, prefix))]);
     }
     if (owner !== undefined && this.#hasErasedOwner(turn, list, owner)) return complete([]);
@@ -471,8 +520,8 @@ export class Lists implements TurnLists<ActiveTurn> {
     // The keys of other parts are out of reach, and their rows are sent anew.
     if (!isDone && (!keepsGroups(stored) || stored.copies !== undefined)) throw waitForRebuild(turn, list, owner);
     if (stored.comparison?.awaitsSample === true) throw waitForComparison(turn, list, sampleTopic(id));
-    // A turn that writes could decide on a row that `upgraded` has yet to change.
-    if (stored.comparison?.holds === "writers" && !turn.request.onlyReads) this.#requireCompared(turn, list, owner);
+    // A turn that writes could decide on a row that `upgraded` or an edited helper has outdated.
+    if (stored.comparison?.holds !== undefined && !turn.request.onlyReads) this.#requireCompared(turn, list, owner);
     const [part] = incompleteParts(turn.state, stored);
     if (part !== undefined)
       throw waitFor(turn, { kind: "list", topic: listTopic(id) }, `the list ${id} waits for the rows of part ${part}`);
@@ -502,7 +551,7 @@ export class Lists implements TurnLists<ActiveTurn> {
   #sourcesAtStart(turn: ActiveTurn, list: DeclaredList, prefix: string): RowSource[] {
     const { names } = this.stored;
     const stored = storedList(turn.state, list.id);
-    if (stored.rebuild !== undefined && stored.rebuild.isForUpgrade !== true)
+    if ((stored.rebuild !== undefined && stored.rebuild.isForUpgrade !== true) || this.review.suspectsCode(list))
       return [this.#computeNow(turn, list, prefix, () => names.withPrefix(list.kind, prefix))];
     const awake = this.#computeNow(turn, list, prefix, () => names.awake.withPrefix(list.kind, prefix));
     return [awake, ...this.stored.sourcesOnDisk(turn, [stored])];

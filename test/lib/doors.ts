@@ -248,6 +248,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "list-passes",
     "list-samples",
     "lists",
+    "missing-keys",
     "row-counts",
     "row-entries",
     "row-format",

@@ -89,7 +89,8 @@ for (const upgrades of [false, true])
     const answer = slow.ask(`${deck("a")}.read`, [{ tags: ["x"] }]);
     assert.equal(answer(), "waits");
     slow.rebuild();
-    assert.deepEqual(answer().rows.map(Number.parseFloat), [1, 2, 4]);
+    // The reader also asks for the count, which would now be too low.
+    assert.equal(answer(), "MK_LIST_FAILED");
   });
 
 test("no reader runs the function of a rebuild that has become a dead letter", (t) => {

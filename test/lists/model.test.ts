@@ -157,7 +157,11 @@ for (const parts of [1, 2])
         const reader = owner === undefined ? system.client("shop/reports") : owners(owner);
         const group = expected(tag, owner);
         const { from = null, below = null } = bounds;
-        const rows = group
+        const types = new Set([from, below].map(typeRank).filter((rank) => rank > 0));
+        const typed = group.filter(({ order }) => types.size === 0 || types.has(typeRank(order)));
+        if (types.size > 1 || (typed.length === 0 && group.some(({ order }) => order !== null)))
+          return assert.equal(await outcomeOf(reader.read(tag, bounds)), "MK_USAGE");
+        const rows = typed
           .filter(({ order }) => compare(order, from) >= 0 && (below === null || compare(order, below) < 0))
           .map(({ row }) => row);
         if (bounds.reverse === true) rows.reverse();

@@ -66,8 +66,7 @@ function formatComparisonWait({ cause, keysOfOwner, staysOpen }: ComparisonWait)
   const keys = keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${formatKeys(keysOfOwner)}`;
   if (cause === "groups")
     return `${staysOpen ? inWritingTurns : ""}its readers may have to wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
-  const who = cause === "writers" ? "turns that may write" : "turns that enter a group";
-  return `${who} wait for the comparison of ${keys}`;
+  return `turns that may write wait for the comparison of ${keys}`;
 }
 
 function formatEstimate(seconds: number): string {

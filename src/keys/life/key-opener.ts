@@ -190,7 +190,7 @@ export class KeyOpener {
     const run = (): boolean => {
       if (key.hasUndoableRestart) this.#ports.volatiles.beforeSecondRestart(turn, key);
       key.beginRestart();
-      runHook();
+      turn.entered.whileRestarting(runHook);
       const hasLeftWork = hasReadyJobs() || unhandledRejections().length > rejectionCount;
       return hasLeftWork || turn.startedCount !== startedCount || key.fate !== "kept" || savepoints.hasStoredWrites;
     };

@@ -12,6 +12,7 @@ import type { Lists } from "../../lists/lists.ts";
 import { batchCost, costOfKey } from "../../lists/rows/batches.ts";
 import { enteredGroups } from "../../lists/rows/duplicates.ts";
 import { replicateRows } from "../../lists/rows/global-rows.ts";
+import { notePresent } from "../../lists/rows/missing-keys.ts";
 import { areSameRows, type ListedKey, rowsIn } from "../../lists/rows/row-format.ts";
 import { rowsOfSleeper, withdrawRows } from "../../lists/rows/sleeper-rows.ts";
 import {
@@ -185,7 +186,7 @@ export class KeyBatch {
       return stored;
     } catch (error) {
       if (!isDamage(error)) throw error;
-      for (const list of this.#dueLists(key)) this.leftOut.addDamage(list, error);
+      for (const list of this.#dueLists(key)) this.leftOut.addDamage(list, error, key.name, key.name);
       return undefined;
     }
   }
@@ -268,6 +269,7 @@ export class KeyBatch {
   ): void {
     const turn = this.#turn;
     const stored = storedList(turn.state, list.id);
+    if (!this.leftOut.hasFailed(list, key.name)) notePresent(turn, list.id, key.name);
     if (areSameRows(before, after)) {
       // Part 0 begins a rebuild with an empty copy.
       if (after !== undefined && stored.rebuild !== undefined) replicateRows(turn, list.id, stored, key.name, after);

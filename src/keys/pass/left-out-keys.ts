@@ -2,7 +2,8 @@
 import type { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
-import { noteLeftOut, storedList } from "../../lists/rows/stored-lists.ts";
+import { noteMissing } from "../../lists/rows/missing-keys.ts";
+import { reportLeftOut, storedList } from "../../lists/rows/stored-lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 
 interface MissingKeys {
@@ -14,7 +15,7 @@ interface MissingKeys {
 
 export class LeftOutKeys {
   readonly #missing = new Map<DeclaredList, MissingKeys>();
-  readonly #damage = new Map<DeclaredList, MaceKenError>();
+  readonly #damage: [list: DeclaredList, error: MaceKenError, first: string, last: string][] = [];
   readonly #uncompared = new Map<DeclaredList, MaceKenError>();
 
   /** The key gets no rows in the list. */
@@ -28,9 +29,9 @@ export class LeftOutKeys {
     return this.#missing.get(list)?.names.has(name) === true;
   }
 
-  /** The keys of a damaged block keep the rows that they have. */
-  addDamage(list: DeclaredList, error: MaceKenError): void {
-    if (!this.#damage.has(list)) this.#damage.set(list, error);
+  /** The keys with the names from `first` to `last` may be in a damaged block, and keep the rows that they have. */
+  addDamage(list: DeclaredList, error: MaceKenError, first: string, last: string): void {
+    this.#damage.push([list, error, first, last]);
   }
 
   addUncompared(list: DeclaredList, error: MaceKenError): void {
@@ -41,18 +42,19 @@ export class LeftOutKeys {
     const { state, outputs } = turn;
     for (const [{ id }, { names, error, toRepair }] of this.#missing) {
       const keys = names.size === 1 ? "This key is" : `This key and ${names.size - 1} more are`;
-      noteLeftOut(
-        turn,
-        storedList(state, id),
-        error,
-        `${keys} missing from the list ${id} until the ${toRepair} is repaired`,
-      );
+      for (const name of names) noteMissing(turn, id, name);
+      reportLeftOut(turn, error, `${keys} missing from the list ${id} until the ${toRepair} is repaired`);
     }
-    for (const [list, error] of this.#damage) {
-      const stored = storedList(state, list.id);
-      if (stored.rebuild === undefined) this.addUncompared(list, error);
-      else
-        noteLeftOut(turn, stored, error, `The rebuild of the list ${list.id} has left out the keys that sleep there`);
+    const reported = new Set<DeclaredList>();
+    for (const [list, error, first, last] of this.#damage) {
+      if (storedList(state, list.id).rebuild === undefined) {
+        this.addUncompared(list, error);
+        continue;
+      }
+      noteMissing(turn, list.id, first, last);
+      if (!reported.has(list))
+        reportLeftOut(turn, error, `The rebuild of the list ${list.id} has left out the keys that sleep there`);
+      reported.add(list);
     }
     for (const [{ id }, error] of this.#uncompared) {
       const stored = storedList(state, id);

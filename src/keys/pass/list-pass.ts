@@ -3,9 +3,8 @@
  * of the keys' names. Every list has its own stored cursor, and all cursors that a batch reaches move with it. An *owner* (the key above
  * the listed keys, such as an organisation above its tickets) goes first if somebody waits for its list.
  */
-import type { MaceKenError } from "../../base/error.ts";
 import { upkeepService } from "../../base/service-key.ts";
-import { isDamage } from "../../base/sorted-files.ts";
+import { isDamage, lastDamagedKeys } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type DeclaredList, type KindDefinition, prefixBelow } from "../../service/kinds.ts";
 import { endComparison, type ListPasses } from "../../lists/rebuild/list-passes.ts";
@@ -17,6 +16,8 @@ import { isReplicated, sendRequests, sendToFirstPart } from "../../lists/rows/gl
 import { doneUpTo, staysOpen, storedList, type StoredLists } from "../../lists/rows/stored-lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { waitFor } from "../../turn/running/needs.ts";
+import { nameInSleeperKey } from "../../turn/sorted/sleeper-format.ts";
+import type { OnDamage } from "../../turn/sorted/sorted-store.ts";
 import type { PassCursor, Sleeper } from "../../turn/state/key-tables.ts";
 import { topics } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -176,8 +177,12 @@ export class ListPass {
     const after = hindmost(leaders, prefix);
     const moving = cursors.filter(({ cursor }) => doneUpTo(cursor, prefix) >= after);
     const batch = this.#beginBatch(turn, leaders[0]!.isRebuild ? "rebuild" : "compare", leaders[0]!.list);
-    const damaged = (error: MaceKenError): void => {
-      for (const { list } of moving) batch.leftOut.addDamage(list, error);
+    const damaged: OnDamage = (error, from) => {
+      const first = nameInSleeperKey(from);
+      const lastKey = lastDamagedKeys.get(error) ?? "";
+      const isInScan = lastKey >= from && lastKey.startsWith(from.slice(0, from.length - first.length) + prefix);
+      const last = isInScan ? nameInSleeperKey(lastKey) : prefix + afterAll;
+      for (const { list } of moving) batch.leftOut.addDamage(list, error, first, last);
     };
     const keys = this.#undoneKeys(kind, prefix, after, moving, damaged);
     const { last = after, doneCount, isComplete } = runBatch(batch, keys);
@@ -198,7 +203,7 @@ export class ListPass {
     prefix: string,
     after: string,
     cursors: readonly ListCursor[],
-    damaged: (error: MaceKenError) => void,
+    damaged: OnDamage,
   ): Iterable<string | Sleeper> {
     const { names, kinds } = this.#lists;
     const maySkip = prefix === "" && cursors.every(({ list, cursor }) => !list.isGlobal && cursor.ahead.size > 0);

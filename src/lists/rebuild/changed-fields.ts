@@ -97,15 +97,39 @@ function namesAny({ fields, properties }: SliceStamp, names: readonly string[]):
   return names.some((name) => fields.includes(name) || properties.includes(name));
 }
 
-/**
- * Whether the list's function names no code that its stamp lacks. Stored objects of other classes bring their own code with them. That
- * is no proof, because a conversion or a loop can call a method without naming it.
- */
-export function seemsSelfContained({ definition: { stamp }, kind }: DeclaredList, stored: readonly Shape[]): boolean {
-  if (stamp?.isSelfContained !== true) return false;
-  const members = slices.flatMap((slice) => [...stamp[slice].fields, ...stamp[slice].properties]);
-  if (members.some((name) => isComputed(kind.type, name))) return false;
-  return !stored.some((shape) => isShapeOfProgram(shape) && !isOfFrame(shape) && !(shape.prototype instanceof Service));
+/** Whether the list's function can run code that its stamp lacks: an import, or a method or accessor of its key or of a stored class. */
+export function runsOtherCode(list: DeclaredList, stored: readonly Shape[]): boolean {
+  if (namesOtherCode(list)) return true;
+  const names = [...membersOf(list), "toString", "valueOf", "toJSON", Symbol.toPrimitive, Symbol.iterator];
+  const prototypes = stored.flatMap((shape) => (isShapeOfValue(shape) && shape.record && shape.prototype) || []);
+  return [list.kind.type.prototype as object, ...prototypes].some((prototype) =>
+    names.some((name) => name in prototype && Reflect.get(Object.prototype, name) !== findValue(prototype, name)),
+  );
+}
+
+/** Runs no getter, but returns it. */
+function findValue(object: object, name: string | symbol): unknown {
+  const own = Object.getOwnPropertyDescriptor(object, name);
+  return own === undefined ? findValue(Object.getPrototypeOf(object) as object, name) : (own.get ?? own.value);
+}
+
+/** That is no proof, because a conversion or a loop can call a method without naming it. */
+export function seemsSelfContained(list: DeclaredList, stored: readonly Shape[]): boolean {
+  return !namesOtherCode(list) && !stored.some(isShapeOfValue);
+}
+
+function namesOtherCode(list: DeclaredList): boolean {
+  return (
+    list.definition.stamp?.isSelfContained !== true || membersOf(list).some((name) => isComputed(list.kind.type, name))
+  );
+}
+
+function membersOf({ definition: { stamp } }: DeclaredList): string[] {
+  return slices.flatMap((slice) => [...stamp![slice].fields, ...stamp![slice].properties]);
+}
+
+function isShapeOfValue(shape: Shape): boolean {
+  return isShapeOfProgram(shape) && !isOfFrame(shape) && !(shape.prototype instanceof Service);
 }
 
 /** Whether the member is a method, an accessor or a volatile field, whose code may use any other. */

@@ -8,6 +8,7 @@ import { type Slice, slices } from "../../service/list.ts";
 import { sampleTopic } from "../rows/batches.ts";
 import { nextGeneration, orderOf } from "../rows/generations.ts";
 import { isReplicated } from "../rows/global-rows.ts";
+import { forgetMissing } from "../rows/missing-keys.ts";
 import { doneUpTo, storedList, type StoredLists, wasComplete } from "../rows/stored-lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import type { Comparison, PassCursor, StoredList } from "../../turn/state/key-tables.ts";
@@ -17,7 +18,7 @@ import { WantedGroups } from "./wanted-groups.ts";
 export interface Doubt {
   readonly reason: string;
   readonly holds?: Comparison["holds"];
-  /** A change of the rows is unlikely, so the start takes no larger sample, and no turn waits. */
+  /** A change of the rows is unlikely, so the start takes no larger sample. */
   readonly isSlight?: boolean;
   /** Given if `upgraded` is the reason: the first slice that it might change. */
   readonly suspected?: Slice;
@@ -41,7 +42,7 @@ export class ListPasses {
     const keys = this.#lists.names.count(list.kind);
     const hasRightRows = isForUpgrade && (stored.rebuild === undefined || stored.rebuild.isForUpgrade === true);
     const outdated = firstOf([slice, pendingSlice(stored)])!;
-    if (stored.hasFailed === true) delete touch(stored).hasFailed;
+    forgetMissing(stored);
     if (keys === 0 && !isReplicated(turn.state, stored)) return;
     touch(stored).rebuild = {
       reason,
@@ -78,7 +79,7 @@ export class ListPasses {
     const { rebuild, comparison: earlier } = stored;
     const holds = earlier?.holds === "writers" ? "writers" : (newHolds ?? earlier?.holds);
     // Starting again would make those owners wait once more that the earlier comparison has done.
-    if (doubt.isSlight === true && earlier?.holds !== undefined && hasBegun(earlier)) {
+    if (doubt.isSlight === true && newHolds === undefined && earlier?.holds !== undefined && hasBegun(earlier)) {
       touch(earlier).nextReason = reason;
       return;
     }

@@ -1,7 +1,7 @@
 /**
  * Decides in the first turn of a process what becomes of each list. A list whose rows are known or likely to be outdated is *rebuilt*, and
  * its readers get no old rows unless it has `staleReads`. A list whose rows only may have changed is *compared* with
- * its keys, and is read meanwhile.
+ * its keys, and is read meanwhile, though not by turns that write if its function can run the changed code.
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
@@ -18,6 +18,7 @@ import {
   firstSliceReading,
   type KeyChanges,
   noKeyChanges,
+  runsOtherCode,
   seemsSelfContained,
 } from "./changed-fields.ts";
 import { compareFunction, type FunctionChange, hashOfFunction, hasOtherWords, stampToStore } from "./list-identity.ts";
@@ -91,7 +92,8 @@ export class ListReview {
     this.#rebuildIfOutdated(turn, list, change, changes);
     if (hasOtherWords(stored)) this.#refolded.add(list);
     const doubt = findDoubt(turn, list, change, changes);
-    if (this.#refolded.has(list) && !isSerious(doubt)) this.#doubts.set(list, { reason: otherWords });
+    if (this.#refolded.has(list) && !isSerious(doubt))
+      this.#doubts.set(list, { reason: otherWords, holds: doubt?.holds });
     else if (doubt !== undefined) this.#doubts.set(list, doubt);
 
     const source = hashOfFunction(list.definition);
@@ -122,9 +124,14 @@ export class ListReview {
     return this.#edited.has(list);
   }
 
-  /** During the first turn: whether `upgraded` may have changed the rows of awake keys, although the list is not rebuilt for that. */
-  suspectsUpgraded(list: DeclaredList): boolean {
-    return this.#doubts.get(list)?.holds === "writers";
+  /** During the first turn: whether stored rows may be outdated, although the list is not rebuilt for that. */
+  suspectsRows(list: DeclaredList): boolean {
+    return this.#doubts.get(list)?.holds !== undefined;
+  }
+
+  /** Like `suspectsRows`, but only for new code other than `upgraded`, which also affects the keys that sleep. */
+  suspectsCode(list: DeclaredList): boolean {
+    return this.#doubts.get(list)?.holds === "entrants";
   }
 
   /** At the end of that turn. Errors: MK_LIST_FAILED if a function that is new in this process throws. */
@@ -175,11 +182,19 @@ function findDoubt(
     return { reason: "`upgraded` may change its rows", holds: "writers", suspected };
   const ownChange = findOwnChange(list, change, changes);
   const doubt = ownChange === undefined ? findChangeOfProgram(turn, list, change, changes) : { reason: ownChange };
-  const mayHold = list.definition.isUnique && isNewVersion && byUpgraded !== undefined;
-  if (!mayHold || !isSerious(doubt)) return doubt;
-  // `upgraded` leaves the list alone, so only other new code can put a key into a group that seems to be free.
-  const hasNewCode = (ownChange !== undefined && meetsUpgrade(change, changes)) || hasOtherHelpers(turn, change);
-  return hasNewCode ? { ...doubt!, holds: "entrants" } : doubt;
+  const isHelperEdited = change.isSameText && change.slice !== undefined;
+  const hasOtherCode = isNewVersion || changes.isTakeBack || hasOtherProgram(turn, change);
+  const mayRunIt = !change.hasStamps || runsOtherCode(list, turn.host.heap.shapes.all);
+  return isHelperEdited || (hasOtherCode && mayRunIt) ? { ...doubt!, holds: "entrants" } : doubt;
+}
+
+function hasOtherProgram(
+  { ports: { programHash, helpersHash } }: ActiveTurn,
+  { program, helpers }: FunctionChange,
+): boolean {
+  return (
+    (programHash !== undefined && programHash !== program) || (helpersHash !== undefined && helpersHash !== helpers)
+  );
 }
 
 /** Whether a pass that the list has already keeps its readers from the rows whose slice `upgraded` might change. */
@@ -189,16 +204,6 @@ function isGuarded(stored: StoredList, suspected: Slice, isNewVersion: boolean):
   // The keys that a pass has done already must run `upgraded` again for a new version.
   if (isNewVersion) return isRebuilt && stored.rebuild !== undefined && !hasBegun(stored.rebuild);
   return isRebuilt || stored.comparison?.holds === "writers";
-}
-
-/** Releases before 0.8.0 have stored only the hash of the whole program. */
-function hasOtherHelpers({ ports }: ActiveTurn, { program, helpers }: FunctionChange): boolean {
-  return helpers === undefined ? ports.programHash !== program : ports.helpersHash !== helpers;
-}
-
-/** Whether a changed helper or field comes together with `upgraded`. One that leaves its key alone gives no new field a value. */
-function meetsUpgrade({ slice }: FunctionChange, { byUpgraded, usesKey }: KeyChanges): boolean {
-  return byUpgraded !== undefined && (usesKey || slice !== undefined);
 }
 
 /** For people: a change of something that the list's function is known to use. */

@@ -36,6 +36,7 @@ export type CopyMessage =
       hasMoved?: boolean,
       source?: string,
       groups?: readonly number[] | undefined,
+      lacksKeys?: boolean,
     ];
 
 type BeginMessage = Extract<CopyMessage, { 0: "begin" }>;
@@ -64,7 +65,11 @@ export function flushToFirstPart(turn: ActiveTurn): void {
   for (const message of messages) if (message[0] === "begin") send(turn, message);
   for (const message of messages)
     if (message[0] === "rows") send(turn, message === lastRows ? message : withMore(message));
-  for (const message of messages) if (message[0] === "end") send(turn, message);
+  for (const message of messages) {
+    if (message[0] !== "end") continue;
+    const [method, id, part, hasMoved, source, groups] = message;
+    send(turn, [method, id, part, hasMoved!, source!, groups, turn.state.lists?.get(id)?.hasFailed === true]);
+  }
 }
 
 function withMore([method, id, part, name, rows]: RowsMessage): RowsMessage {
@@ -98,6 +103,8 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   const copy = copies?.get(part);
   if (copy === undefined) return;
   touch(copy).isComplete = true;
+  if (message[6] === true) touch(copy).lacksKeys = true;
+  else delete touch(copy).lacksKeys;
   if (message[4] === list!.source) touch(copy).source = list!.source;
   outputs.signal("list", listTopic(id));
   turn.liveReads.publish(topics.lists);

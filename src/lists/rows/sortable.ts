@@ -18,17 +18,13 @@ export function encodeSortable(value: unknown): string | undefined {
   return value === null || value === undefined ? tag.null : undefined;
 }
 
-const typeNames: Readonly<Record<string, string>> = {
-  [tag.null]: "null or undefined",
-  [tag.false]: "a boolean",
-  [tag.true]: "a boolean",
-  [tag.number]: "a number",
-  [tag.text]: "a string",
-};
+/** Every value but null sorts at or behind this text. */
+export const firstNonNull = tag.false;
 
-/** For people: the type of the value with which the text begins. Undefined if it begins with no value. */
-export function typeOfSortable(text: string): string | undefined {
-  return typeNames[text.charAt(0)];
+/** The bounds between which the values of a type lie. `type`: "boolean", "number" or "string". */
+export function rangeOfType(type: string): { readonly from: string; readonly below: string } {
+  if (type === "boolean") return { from: tag.false, below: tag.number };
+  return type === "number" ? { from: tag.number, below: tag.text } : { from: tag.text, below: "\x06" };
 }
 
 function withoutTerminators(text: string): string {

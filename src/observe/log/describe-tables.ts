@@ -240,7 +240,7 @@ export class SystemDescriber {
       }
       const moves = [list.movedOwners, list.movedGroups, list.movedGroups?.generations, list.lastSort];
       const cursors = [list.rebuild, list.rebuild?.ahead, list.comparison, list.comparison?.ahead];
-      if ([...cursors, ...moves, list.copies, ...copies].includes(object as never)) return true;
+      if ([...cursors, ...moves, list.missing, list.copies, ...copies].includes(object as never)) return true;
     }
     return false;
   }

@@ -47,15 +47,16 @@ export interface TurnCalls {
 }
 
 export interface TurnLists<Turn> {
-  readonly rangeWarnings: { warn(turn: Turn, list: string, what: string): void };
   /** Returns the group for the program. Errors: MK_LIST_REFUSED. */
   open(turn: Turn, list: ListDefinition, group: readonly unknown[]): object;
   /** Like `open`, for `anyOf`. */
   openUnion(turn: Turn, list: ListDefinition, groups: unknown): object;
   /** Returns the selection for the program. Errors: MK_USAGE. */
   select(rows: unknown, filter: unknown): object;
-  /** Whether the running code gets rows that may be outdated, because the list has `staleReads`. */
+  /** Whether the running code gets rows that may be outdated, because the list has `staleReads` or lacks keys. */
   isStale(turn: Turn, id: string, owner: string | undefined): boolean;
+  /** Errors: MK_LIST_FAILED if a rebuild has left out keys of the owner. */
+  requireAllKeys(turn: Turn, id: string, owner: string | undefined): void;
   /** The number of rows in a group, in part 0 with those of the other parts. Postpones the turn if a rebuild may change it. */
   count(turn: Turn, id: string, owner: string | undefined, group: string): number;
   /** The rows from which a page is read. During a rebuild it computes them, or else postpones the turn. */

@@ -4,6 +4,7 @@ import type { KindDefinition } from "../../service/kinds.ts";
 import type { KeyNames } from "../state/key-names.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import { sleeperTag, type Sleeper } from "./sleeper-format.ts";
+import type { OnDamage } from "./sorted-store.ts";
 import type { Sleepers } from "./sleepers.ts";
 
 /**
@@ -44,12 +45,7 @@ export class AllKeyNames {
   }
 
   /** Like `withPrefix`, with the whole entry in place of the name of each sleeper. */
-  withSleepers(
-    kind: KindDefinition,
-    prefix: string,
-    after: string,
-    damaged: (error: MaceKenError) => void,
-  ): Iterable<string | Sleeper> {
+  withSleepers(kind: KindDefinition, prefix: string, after: string, damaged: OnDamage): Iterable<string | Sleeper> {
     let all: Iterable<string | Sleeper> = this.awake.withPrefix(kind, prefix, after);
     for (const space of spacesOf(kind)) all = mergeSorted(all, this.#sleepers.inSpace(space, prefix, after, damaged));
     return all;

@@ -17,7 +17,7 @@ function version(number: number, order: string, desk = ""): Version {
   return {
     version: number,
     order: `${members} ${order}`,
-    before: `class Desk extends Service { static messages = { rows: true }; rows() { return Order.lists.all().page().rows; } ${desk} }`,
+    before: `class Desk extends Service { static messages = { rows: { readOnly: true } }; rows() { return Order.lists.all().page().rows; } ${desk} }`,
     declares: `.keyed("orders/:id", Order).service("desk", () => new Desk())`,
   };
 }

@@ -36,6 +36,7 @@ for (const [what, order, members, before = ""] of [
     );
     deploy(rare);
     assert.deepEqual(call("lowest", 0), [100]);
+    assert.deepEqual(call("decideOnLowest"), [119]);
     node.pass(1_000);
     assert.deepEqual(call("lowest", 0), [119]);
     restart(nextVersion);
@@ -50,29 +51,36 @@ const counting: Edit[] = [
 ];
 const stampedHelper: Edit = ["let codeOf = (bill) => bill.code;", "const codeOf = (bill) => bill.code;"];
 
-test("a change of a package or of unrelated code neither enlarges the sample nor makes a turn wait", (t) => {
-  const { node, setting, deploy, restart, call, states } = sleepingFirms(t, { a: 60 }, ...counting, stampedHelper);
-  const rows = t.mock.fn();
-  process.on("row", rows);
-  t.after(() => process.off("row", rows));
-  const oldStep: Edit = ["/* members */", "upgraded(from) { if (from < 1) this.code = 0; }"];
-  const updatePackage = (): void => {
-    setting.helpersHash = "new";
-    restart();
-  };
-  for (const [at, change] of [updatePackage, () => deploy(oldStep), () => deploy(oldStep, nextVersion)].entries()) {
-    rows.mock.resetCalls();
-    change();
-    const awakeCount = node.kernel.state.keyed!.size;
-    assert.ok(rows.mock.callCount() <= 2 + awakeCount, `the start has computed ${rows.mock.callCount()} rows`);
-    assert.deepEqual([call(`${bill(200 + at)}.set`, 200 + at), call("decide").rows], [undefined, [100]]);
-    assert.deepEqual(states(), ["compared", "compared", "compared"]);
-    node.pass(1_000);
-  }
-});
+for (const converts of [true, false])
+  test(`a change of a package or of unrelated code ${converts ? "does not enlarge the sample" : "makes no turn wait"}`, (t) => {
+    const { node, setting, deploy, restart, call, states } = sleepingFirms(
+      t,
+      { a: 60 },
+      ...(converts ? counting : []),
+      stampedHelper,
+    );
+    const rows = t.mock.fn();
+    process.on("row", rows);
+    t.after(() => process.off("row", rows));
+    const oldStep: Edit = ["/* members */", "upgraded(from) { if (from < 1) this.code = 0; }"];
+    const updatePackage = (): void => {
+      setting.helpersHash = "new";
+      restart();
+    };
+    for (const [at, change] of [updatePackage, () => deploy(oldStep), () => deploy(oldStep, nextVersion)].entries()) {
+      rows.mock.resetCalls();
+      change();
+      const awakeCount = node.kernel.state.keyed!.size;
+      assert.ok(rows.mock.callCount() <= 2 + awakeCount, `the start has computed ${rows.mock.callCount()} rows`);
+      assert.deepEqual([call(`${bill(200 + at)}.set`, 200 + at), call("decide").rows], [undefined, [100]]);
+      // The key's `valueOf` may have changed, so those turns have waited.
+      assert.deepEqual(states(), Array(3).fill(converts ? "complete" : "compared"));
+      node.pass(1_000);
+    }
+  });
 
 test("a sign-up does not wait for an `upgraded` that leaves its list alone", (t) => {
-  const { deploy, call, states } = sleepingFirms(t, { a: 60 }, [
+  const { deploy, call, states } = sleepingFirms(t, { a: 60 }, stampedHelper, [
     "group: [codeOf(bill)]",
     "group: [codeOf({ code: bill.code })]",
   ]);
@@ -94,7 +102,7 @@ test("a sign-up after a change of an imported helper and of the version admits n
   assert.equal(call(`${bill(200)}.set`, 1), "MK_NOT_UNIQUE");
 });
 
-test("after a change of a package, an owner does not wait again for a comparison that has passed it", (t) => {
+test("after a change of a package that a list may call, an owner waits again for a comparison that has passed it", (t) => {
   const { node, setting, deploy, restart, call, states } = sleepingFirms(t, { a: 30, b: 90 });
   const step = upgraded("this.spare = 1;");
   deploy(...step);
@@ -102,10 +110,10 @@ test("after a change of a package, an owner does not wait again for a comparison
   setting.helpersHash = "new";
   for (let starts = 0; starts < 2; starts++) {
     restart(...step, ["=> bill.code;", "=> (bill.code === 129 ? 1 : bill.code);"]);
-    assert.deepEqual(call("decide").rows, [100]);
+    assert.deepEqual(call("decide").rows, [1]);
   }
   node.pass(5_000);
-  assert.deepEqual([call("decide").rows, states()], [[1], ["complete", "complete", "complete"]]);
+  assert.deepEqual(states(), ["complete", "complete", "complete"]);
 });
 
 test("a restart takes the small sample, unless the program has no hash", (t) => {

@@ -24,10 +24,19 @@ export interface ReadPage {
 }
 
 class Reader extends Service {
-  static readonly messages: Messages<Reader> = { read: { readOnly: true }, take: true, all: true, erase: true };
+  static readonly messages: Messages<Reader> = {
+    read: { readOnly: true },
+    page: { readOnly: true },
+    take: true,
+    all: true,
+    erase: true,
+  };
   read(name: string, tag: string, bounds: Bounds<Order>): ReadPage {
     const group = Item.lists[name]!(tag);
     return { ...group.page(bounds), count: group.count() };
+  }
+  page(name: string, tag: string, bounds: Bounds<Order>) {
+    return Item.lists[name]!(tag).page(bounds);
   }
   /** Changes its argument before it reads. */
   take(query: { readonly tags: string[]; limit: number }) {
@@ -132,7 +141,16 @@ export class Depot extends KernelOnFiles {
 
   /** Without an owner, the named service reads. */
   read(owner: string | undefined, name: string, tag: string, bounds: Bounds<Order> = {}): ReadPage {
-    const outcome = this.ask(`${owner === undefined ? "reports" : ownerName(owner)}.read`, [name, tag, bounds]);
+    return this.#answer(owner, "read", [name, tag, bounds]);
+  }
+
+  /** Like `read`, without the count. */
+  page(owner: string | undefined, name: string, tag: string, bounds: Bounds<Order> = {}): Omit<ReadPage, "count"> {
+    return this.#answer(owner, "page", [name, tag, bounds]);
+  }
+
+  #answer(owner: string | undefined, method: string, args: unknown[]): ReadPage {
+    const outcome = this.ask(`${owner === undefined ? "reports" : ownerName(owner)}.${method}`, args);
     this.settle();
     for (let waits = 0; outcome() === undefined && waits < 8; waits++) this.pass(1_000);
     if (outcome()?.ok !== true) throw outcome()?.error ?? new Error("no answer");

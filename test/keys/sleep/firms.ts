@@ -22,10 +22,11 @@ const base = `const { app, direct, list, Service } = require("maceken");
     /* members */
   }
   class Firm extends Service {
-    static messages = { fill: { creates: true }, first: { readOnly: true }, decide: true, lowest: { readOnly: true } };
+    static messages = { fill: { creates: true }, first: { readOnly: true }, decide: true, decideOnLowest: true, lowest: { readOnly: true } };
     fill(name, size) { for (let code = 100; code < 100 + size; code++) direct(Bill, name, "" + code).set(code); }
     first(after) { return Bill.lists.inOrder().page({ limit: 1, after }); }
     decide() { return this.first(); }
+    decideOnLowest() { return this.lowest(0); }
     lowest(group) { return Bill.lists.plain(group).page({ limit: 1 }).rows; }
   }
   exports.default = app({ version: 1 }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;

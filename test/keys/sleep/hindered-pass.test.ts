@@ -7,7 +7,7 @@ import { bill, type Edit, sleepingFirms, upgraded } from "./firms.ts";
 import { shown } from "../../lib/kernel-on-files.ts";
 
 test("after a failed upgrade, other keys are still written without waking, and so is that key once it is repaired", (t) => {
-  const { node, deploy, call } = sleepingFirms(t, { a: 9 });
+  const { node, deploy, call } = sleepingFirms(t, { a: 9 }, ["{ unique: true }", "{}"]);
   const awake = (): string[] => [...node.kernel.state.keyed!.keys()];
   const dropsOne: Edit = [
     "list((bill) => ({ group: [0], order: bill.rank, row: bill.rank }))",

@@ -110,14 +110,14 @@ test("upgraded sleepers see changes of the object that they share, which goes wi
   assert.deepEqual([holders(), node.kernel.state.sleep!.shared!.objects.size], [[], 0]);
 });
 
-test("a comparison is paced and visible, holds up nobody, keeps the cache, and ends the cursors of what it moves", (t) => {
+test("a comparison is paced and visible, holds up no reader, keeps the cache, and ends the cursors of what it moves", (t) => {
   const { node, deploy, call, states, lists } = sleepingFirms(t);
   deploy(newHelper);
   assert.deepEqual(states(), ["compared", "compared", "compared"]);
-  const page = call("decide");
-  assert.deepEqual([page.rows, call(`${bill(159)}.peek`), call(`${bill(200)}.set`, 200)], [[100], 0, undefined]);
+  const page = call("first");
+  assert.deepEqual([page.rows, call(`${bill(159)}.peek`)], [[100], 0]);
   node.pass(100);
-  assert.match(formatListState(lists()[1]!)!, /^being compared, because .* \(\d+ of 61 keys, about 1 s left\)$/);
+  assert.match(formatListState(lists()[1]!)!, /^being compared, because .* \(\d+ of 60 keys, about 1 s left\)$/);
   assert.match(keyMetricsText(keyFigures(node.kernel.view), 0), /^maceken_list_comparing\{list="bills.inOrder"\} 1$/m);
   const writes = t.mock.method(node.kernel.executor.sleepers, "rewrite");
   node.pass(1_000);
@@ -174,7 +174,7 @@ test("an upgrade that throws or stores a function costs only its key", (t) => {
     answers.flatMap((answer, at) => (answer === 1 ? [] : 100 + at)),
     [101, 131],
   );
-  assert.deepEqual([call("decide").rows, node.kernel.state.sleep!.pass!.failed], [[100], 2]);
+  assert.deepEqual([call("first").rows, node.kernel.state.sleep!.pass!.failed], [[100], 2]);
 });
 
 test("during a rebuild for a new order, a group is rebuilt when it is first read", (t) => {

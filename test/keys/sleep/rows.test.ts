@@ -60,7 +60,11 @@ function assertPages(node: Depot, owner: string | undefined, name: string, tag: 
         (a, b) => compare(a.order, b.order) || compare(a.item.owner, b.item.owner) || compare(a.item.id, b.item.id),
       );
     const { from = null, below = null } = bounds;
-    const rows = group
+    const types = new Set([from, below].map(typeRank).filter((rank) => rank > 0));
+    const typed = group.filter((row) => types.size === 0 || types.has(typeRank(row.order)));
+    if (types.size > 1 || (typed.length === 0 && group.some((row) => row.order !== null)))
+      return assert.throws(() => node.read(owner, name, tag, bounds), { code: "MK_USAGE" });
+    const rows = typed
       .filter((row) => compare(row.order, from) >= 0 && (below === null || compare(row.order, below) < 0))
       .map(({ row }) => row);
     if (bounds.reverse === true) rows.reverse();
@@ -121,7 +125,10 @@ for (let seed = firstSeed; seed < firstSeed + 2 * effort; seed++)
       const reader = edition.extra === "own" ? owner : undefined;
       assertPages(node, reader, "extra", tag, bounds)(model.values(), edition.entry);
     }
-    assert.deepEqual(node.errors, []);
+    assert.deepEqual(
+      node.errors.filter((error) => !/bounds of different types|a bound is a/.test(error)),
+      [],
+    );
     assert.ok(node.kernel.state.sorted!.lastFile > 10);
   });
 
@@ -194,8 +201,9 @@ test("a key whose upgrade throws is missing from the lists until it is repaired,
     },
   });
   node.restart(depot(2, upgradeAllBut("2")));
-  assert.deepEqual(node.read("a", "own", "new"), { rows: ["a 0 0", "a 1 0", "a 3 0", "a 4 0"], count: 4 });
-  assert.deepEqual(node.read(undefined, "all", "open"), { rows: [], count: 0 });
+  assert.deepEqual(node.page("a", "own", "new"), { rows: ["a 0 0", "a 1 0", "a 3 0", "a 4 0"], isStale: true });
+  assert.deepEqual(node.page(undefined, "all", "open"), { rows: [], isStale: true });
+  assert.throws(() => node.read("a", "own", "new"), { code: "MK_LIST_FAILED", message: /owners\/a\/items\/2/ });
   assert.match(node.errors.join("\n"), /owners\/a\/items\/2 could not be upgraded.*missing from the list items\.own/);
   node.restart(depot(2, upgradeAllBut("none")));
   assert.equal(node.read("a", "own", "new").count, 5);
@@ -233,8 +241,10 @@ test("a rebuild goes on behind a damaged block of keys", () => {
   node.restart(depot(2, { entry: (item) => byRank(item).filter(({ group }) => group[0] === "open") }));
   node.damage("unique");
   node.restart(depot(3, { entry: byPlace, extra: "own" }));
-  const { rows, count } = node.read("a", "extra", "open", { limit: 1_000 });
-  assert.ok(count > 150 && count < 199 && rows.includes("0 a") && rows.includes("99 a"), `${count}`);
+  const { rows } = node.page("a", "extra", "open", { limit: 1_000 });
+  assert.ok(rows.length > 150 && rows.length < 199 && rows.includes("0 a") && rows.includes("99 a"), `${rows.length}`);
+  assert.throws(() => node.read("a", "extra", "open"), { code: "MK_LIST_FAILED" });
+  assert.equal(node.read("b", "extra", "open").count, 0);
   assert.match(node.errors.join("\n"), /MK_LOG_DAMAGED.*items\.extra has left out the keys that sleep there/s);
 });
 

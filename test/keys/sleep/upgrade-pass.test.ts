@@ -172,7 +172,7 @@ describe("A key whose upgrade throws", () => {
     const listed = (version: number, upgraded: string): Version => ({
       version,
       order: `n = 1; static lists = { all: list((order) => ({ row: order.id + order.n })) }; ${upgraded}`,
-      before: `class Desk extends Service { static messages = { rows: true }; rows() { return Order.lists.all().page().rows; } }`,
+      before: `class Desk extends Service { static messages = { rows: { readOnly: true } }; rows() { return Order.lists.all().page().rows; } }`,
       declares: `.keyed("orders/:id", Order).service("desk", () => new Desk())`,
     });
     const { shop } = shopWith(3, listed(1, ""));

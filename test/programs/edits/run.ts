@@ -38,8 +38,8 @@ class Run {
   /** The keys that have existed at the last audit and ever since. */
   #lasting: number[] = [];
   #sleeps = false;
-  /** Since the last audit, a deployment has had a change of which these readers may get old rows. */
-  readonly #mayBeStale = new Set<"read" | "decide">();
+  /** Since the last audit, a deployment has had a change of which a `readOnly` message may get old rows. */
+  readonly #mayBeStale = new Set<"code" | "upgraded">();
 
   constructor(program: Program) {
     const random = new Random(program.seed);
@@ -129,7 +129,7 @@ class Run {
       case "read":
       case "decide": {
         const rows = this.#call([ownerOf(event.key)], event.op);
-        if (this.#mayBeStale.has(event.op) || (event.op === "read" && this.#program.staleReads))
+        if (event.op === "read" && (this.#mayBeStale.size > 0 || this.#program.staleReads))
           return this.#expect("a reader is answered", Array.isArray(rows), true);
         return this.#expect(`\`${event.op}\` gets the new rows during a pass`, rows, model.read(ownerOf(event.key)));
       }
@@ -161,14 +161,13 @@ class Run {
     const wrong = own.filter((id) => ids.filter((each) => each === id).length !== 1);
     this.#expect("a list that stays open has each key once", wrong, []);
     if (isStale) this.#staleReads++;
-    else if (owner !== undefined && !this.#mayBeStale.has("decide"))
+    else if (owner !== undefined && !this.#mayBeStale.has("code"))
       this.#expect("rows without `isStale` are new", lines, this.#model.read(owner).slice(0, 4));
   }
 
   #deploy(edit: Edit): void {
-    if ((edit.helper ?? edit.constant ?? edit.method ?? edit.data) !== undefined)
-      this.#mayBeStale.add("read").add("decide");
-    if (edit.step !== undefined) this.#mayBeStale.add("read");
+    if ((edit.helper ?? edit.constant ?? edit.method ?? edit.data) !== undefined) this.#mayBeStale.add("code");
+    if (edit.step !== undefined) this.#mayBeStale.add("upgraded");
     for (const part of this.#parts) this.#world.crash(part, "all");
     this.#model.deploy(edit);
     const app = this.#loadApp();

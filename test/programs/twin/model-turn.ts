@@ -65,6 +65,7 @@ export class ModelTurn {
   /** The owners whose erasing calls have returned. Their own lists are empty. */
   readonly #unlisted = new Set<string | undefined>();
   #calls = 0;
+  #writes = false;
 
   constructor(world: World, findings: Findings) {
     this.#world = world;
@@ -76,6 +77,7 @@ export class ModelTurn {
   call(path: string, method: DirectMethod, call: Call): Result {
     const { failures } = this.#findings;
     const number = this.#calls++;
+    if (number === 0) this.#writes = method !== "read";
     if (this.isVoid || failures.has(number)) throw failures.get(number);
     const key = this.#open(path, method);
     const firstHazard = this.#hazards.length;
@@ -143,24 +145,30 @@ export class ModelTurn {
     key.listed = { value: data.value, topic: data.topic, label };
     if (label !== key.admitted) key.admitted = "";
     if (!isOutermost) return;
-    if (label !== key.admitted && this.#holders(path, kindOf(path), label).length > 1) throw failure("MK_NOT_UNIQUE");
+    if (label !== key.admitted) {
+      if (this.#holders(path, kindOf(path), label, false).length > 1) throw failure("MK_NOT_UNIQUE");
+      this.#holders(path, kindOf(path), label, true);
+    }
     if (data.overflows) throw failure("MK_LIST_FAILED");
     key.admitted = label;
   }
 
   // ---- lists
 
-  #listed(kind: string, owner: string | undefined): Key[] {
+  /** With `needsAll`, it fails if a key is missing because its upgrade has failed. */
+  #listed(kind: string, owner: string | undefined, needsAll = this.#writes): Key[] {
     if (this.#unlisted.has(owner)) return [];
     const prefix = `${owner}/${kind}/`;
-    const isListed = ({ path, listed }: Key): boolean =>
-      listed !== undefined && (owner === undefined ? kindOf(path) === kind : path.startsWith(prefix));
-    return [...this.keys.values()].filter(isListed).sort(byPath);
+    const keys = [...this.keys.values()].filter(({ path }) =>
+      owner === undefined ? kindOf(path) === kind : path.startsWith(prefix),
+    );
+    if (needsAll && keys.some(({ version }) => version !== this.#world.version)) throw failure("MK_LIST_FAILED");
+    return keys.filter(({ listed }) => listed !== undefined).sort(byPath);
   }
 
-  #holders(reader: string, kind: string, label: string): string[] {
+  #holders(reader: string, kind: string, label: string, needsAll = this.#writes): string[] {
     const isGlobal = this.#world.program.isUndivided === true && kind === "items";
-    const keys = this.#listed(kind, isGlobal ? undefined : ownerOf(reader));
+    const keys = this.#listed(kind, isGlobal ? undefined : ownerOf(reader), needsAll);
     return keys.filter(({ listed }) => listed!.label === label).map(({ path }) => path);
   }
 
@@ -189,10 +197,15 @@ export class ModelTurn {
       direct: (to, method, call) => this.call(to, method, call),
       page: (query) => this.#page(path, query),
       select: (selection) => {
-        const keys = this.#listed(selection.kind, ownerOf(path)).map((each) => ({ path: each.path, ...each.listed! }));
+        const needsAll = this.#writes || (selection.ask !== "best" && selection.ask !== "pages");
+        const keys = this.#listed(selection.kind, ownerOf(path), needsAll).map((each) => ({
+          path: each.path,
+          ...each.listed!,
+        }));
         return judgeSelection(keys, selection);
       },
-      count: (kind, group) => this.#page(path, { kind, groups: [group], limit: Infinity }).length,
+      count: (kind, group) =>
+        this.#listed(kind, ownerOf(path), true).filter(({ listed }) => groupOf(listed!.value) === group).length,
       holders: (kind, label) => this.#holders(path, kind, label),
       globalRows: () => {
         if (!this.#world.program.isUndivided) throw failure("MK_LIST_REFUSED");
