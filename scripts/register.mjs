@@ -23,3 +23,5 @@ await import("../dist/node/register.js");
 const resolve = (specifier, context, next) =>
   next(Object.hasOwn(urls, specifier) && context.conditions.includes("import") ? urls[specifier] : specifier, context);
 Module.registerHooks({ resolve });
+// Tests watch their turns through variables of their modules.
+globalThis[Symbol.for("maceken.testModules")] = "maceken/test/";

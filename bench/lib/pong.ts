@@ -1,16 +1,16 @@
 /** A service that sends every message back, each in a durable turn that counts; and how long the marked one takes, there and back being two hops. */
 import { performance } from "node:perf_hooks";
-import { Service, type Messages, type Ref } from "maceken";
+import { Service, volatile, type Messages, type Ref } from "maceken";
 import { quantile } from "./statistics.ts";
 
 const hopsKept = 200_000;
-const hopsUs = new Float64Array(hopsKept);
-let hops = 0;
-let lastAt = 0;
+const hopsUs = volatile(() => new Float64Array(hopsKept));
+let hops = volatile(() => 0);
+let lastAt = volatile(() => 0);
 /** Only in the process that is asked for the times. */
 let isTiming = false;
 /** Messages that are still sent back, and what is done when all that were in flight after that are here. */
-let returns = Infinity;
+let returns = volatile(() => Infinity);
 let lastHeld = -Infinity;
 let allHeld = (): void => {};
 

@@ -4,9 +4,8 @@
  * types of Node.
  */
 import { createRequire } from "node:module";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { warningsToStderr } from "../observe/format/notes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { clientOrKeys } from "./clients/client-target.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
@@ -55,17 +54,8 @@ export function sharedNode<S>(options: GivenNodeOptions<S>): SharedNode<S> {
   if (kept === undefined || kept.isStopped) {
     kept = new KeptNode(given);
     nodes.set(options.name, kept as KeptNode<unknown>);
-    warnOfLoss(options);
   } else if (options.followEdits ?? process.env["NODE_ENV"]?.trim() !== "production") kept.replace(given);
   return { ...kept.calls, started: kept.started.bind(kept) };
-}
-
-/** The standalone server of Next.js runs in the output of the build, so a relative path leads there. */
-function warnOfLoss({ data, onNote = warningsToStderr() }: Pick<GivenNodeOptions<unknown>, "data" | "onNote">): void {
-  const path = typeof data === "string" ? resolve(data) : "";
-  if (!/[\\/]\.next[\\/]standalone[\\/]/.test(path)) return;
-  const message = `the data directory is ${path}, which the next build deletes: give \`data\` an absolute path`;
-  onNote({ level: "warn", message });
 }
 
 function endProcess(error: unknown): void {

@@ -174,8 +174,8 @@ export const node = await ((globalThis as any).node ??= startNode({ app, name: "
     await project.kill();
 
     await project.serve(port, [join(output, "server.js")]);
-    await get("/sell");
-    await project.until("a warning", () => /which the next build deletes/.test(project.said));
+    await get("/sell").catch(() => {});
+    await project.until("the refusal", () => /which the next build deletes/.test(project.said));
   });
 }
 

@@ -83,13 +83,13 @@ test("files that cannot be compiled: an error if they were named, otherwise a no
   assert.match((await folder.run("compile", "nowhere")).stderr, /^MK_FILE_NOT_FOUND: /);
 });
 
-test("a continuation that will be refused is named with its line, here and at the start, and the program runs", async () => {
+test("in a class that may be no service, a continuation that will be refused is named with its line, and the program runs", async () => {
   const folder = new Folder();
   folder.write(
     "shop.ts",
     `import { app, Service } from "maceken";
-    class Shop extends Service {
-      static messages = { fine: true };
+    class Base extends Service { static messages = { fine: true }; }
+    class Shop extends Base {
       fine(): number { this.turn.schedule(() => { this.fine(); }, "1 h"); return 1; }
       two(): void { this.turn.schedule(() => { this.fine(); this.fine(); }, 1); }
       async state(): Promise<void> { await this.turn.sleep(1); this.turn.every(async () => { await this.two(this.n); }, 1); }

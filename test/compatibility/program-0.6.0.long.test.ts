@@ -17,7 +17,12 @@ import { scratchDirectory } from "../lib/scratch.ts";
 const version = "0.6.0";
 const newest = new Installation("newest", version);
 const program = join(newest.directory, "depots.ts");
-writeFileSync(program, readFileSync(program, "utf8").replace(/\b(?:bin|label|shipWhenApproved)\b/g, "$&Renamed"));
+writeFileSync(
+  program,
+  readFileSync(program, "utf8")
+    .replace("let runs = 0;", 'import { volatile } from "maceken"; let runs = volatile(() => 0);')
+    .replace(/\b(?:bin|label|shipWhenApproved)\b/g, "$&Renamed"),
+);
 
 const depot = "depots/north";
 

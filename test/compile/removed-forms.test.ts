@@ -31,9 +31,21 @@ test("a call of `deferReply` that the compiler cannot see fails its turn", async
   assert.match(String(await system.client("shop/desk").run(nameSuccessor)), /^MK_USAGE: .*this\.turn\.event\(\)/);
 });
 
-test("a callback of `when` that does not pass the outcome on is not stored", () => {
-  const { code } = compile("ask(id) { this.turn.when(this.reply, () => this.done(id)); }");
-  assert.match(code, /will refuse this function: the method gets the outcome as its first argument/);
+test("a callback that cannot be stored is refused before its module runs, with its line and the remedy", () => {
+  assert.throws(() => compile("ask(id) { this.turn.when(this.reply, () => this.done(id)); }"), {
+    code: "MK_COMPILE_FAILED",
+    message: /desk\.js:3.*cannot store this function: the method gets the outcome as its first argument/,
+    remedy: /\(outcome\) => this\.onReply\(outcome, id\)/,
+  });
+  for (const member of [
+    "ask() { this.turn.when(this.reply, (outcome) => { this.last = outcome; }); }",
+    "async ask() { await 1; const { turn } = this; turn.when(this.reply, () => {}); }",
+    "ask() { this.turn.schedule(() => this.note(String(this.count)), 1); }",
+    "ask() { this.turn.schedule(() => this.seen.push(1), 1); }",
+    "ask() { this.turn.schedule((a, b) => this.note(b, a), 1, 'a', 'b'); }",
+  ])
+    assert.throws(() => compile(member), { message: /MK_CONTINUATION_ANONYMOUS/ }, member);
+  assert.doesNotThrow(() => compile("play() { for (const turn of this.moves) turn.send(() => 1); }"));
 });
 
 test("a class that an earlier compiler has registered is refused", () => {

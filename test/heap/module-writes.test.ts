@@ -1,12 +1,13 @@
 /**
- * Goal: the operator learns once, by name and place, that a turn changes what is not part of the state, and is not
- * bothered otherwise. Method: functions of this module, in turns of a heap whose notes are collected.
+ * Goal: a turn cannot change what is not part of the state, unless the program has declared that, and the operator learns of objects
+ * that a module and the state share. Method: functions in turns of a heap whose notes are collected.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Heap } from "#maceken/heap/heap.js";
 import type { HeapNote } from "#maceken/heap/objects/shapes.js";
 import { noteSharedObjects } from "#maceken/heap/module-writes.js";
+import { programExports } from "../lib/program-version.ts";
 import { Writer } from "#maceken/codec/writer.js";
 
 class Level {
@@ -31,125 +32,77 @@ function reported(change: (root: Record<string, unknown>) => void, isStart = fal
   return told.notes.map(({ message }) => /#([\w.]+) /.exec(message)?.[1] ?? message);
 }
 
-let count = 0;
-let started = 0;
-let connection: object | undefined;
-let parser: object | undefined;
-let late: object | undefined;
-let first = 1;
-let second = 2;
-const orders = new Map<string, number>();
-const totals: Record<string, number> = {};
-const list: number[] = [];
-const priceCache = new Map<string, number>();
-const client = new AbortController() as AbortController & { label?: string };
+const declarations = `const { volatile } = require("maceken");
+  const fromLibrary = require("./library");
+  let count = 0, first = 1, second = 2, connection;
+  const orders = new Map(), totals = { all: [], byName: { ann: [] } }, list = [], priceCache = new Map(), LIMITS = { max: 1 };
+  const client = new AbortController(), pattern = /a/g, sums = { add: (a, b) => a + b };
+  let hits = volatile(() => 0);
+  const prices = volatile(() => ({ byName: new Map() }));
+  class Order {
+    static nextId = 1; static #last = 0; static all = new Set(); static made = volatile(() => 0); static seen = volatile(() => []);
+    static make() { this.nextId++; }
+    static count() { return ++Order.#last; }
+  }
+  exports.show = () => JSON.stringify([count, first, connection, orders.size, totals, list, LIMITS, Order.nextId, Order.all.size]);`;
 
-class Order {
-  static nextId = 1;
-  static made = 0;
-  static #last = 0;
-  static instance: Order | undefined;
-  id = Order.nextId++;
-  static make() {
-    this.made++;
-    return new Order();
-  }
-  static get(): Order {
-    return (Order.instance ??= new Order());
-  }
-  count() {
-    (this.constructor as typeof Order).made++;
-    return ++Order.#last;
-  }
+/** Runs the statement in a turn. Returns the name that is refused, after checking that nothing has changed. */
+function refused(statement: string, isStart = false): string | undefined {
+  const { change, show } = programExports({
+    "shop/library": `const { volatile } = require("maceken"); exports.kept = []; exports.lost = volatile(() => []);`,
+    "shop/app": `${declarations} exports.change = (name) => { ${statement} };`,
+  });
+  const before = show();
+  let name: string | undefined;
+  reported(() => {
+    try {
+      change("ann");
+    } catch (error: any) {
+      assert.equal(error.code, "MK_MODULE_WRITE", error.stack);
+      assert.match(error.remedy, /volatile/);
+      assert.equal(show(), before);
+      name = /shop\/app#([\w.]+),/.exec(error.message)![1];
+    }
+  }, isStart);
+  return name;
 }
 
 test("the first turn after a start may set up what it likes", () => {
-  assert.deepEqual(
-    reported(() => {
-      started++;
-      Order.made = 0;
-    }, true),
-    [],
-  );
+  assert.equal(refused("count++; Order.nextId = 0;", true), undefined);
 });
 
-test("variables that functions change in turns are reported once, with their place", () => {
-  assert.deepEqual(
-    reported(() => void (count += 1)),
-    ["count"],
-  );
-  assert.match(told.notes[0]!.message, /module-writes\.test#count is changed by a turn, but is not part of the state/);
-  assert.match(String(told.notes[0]!.fields!["at"]), /module-writes\.test\.ts:\d+:\d+$/);
-  const inPattern = () => ([first, second] = [second, first]);
-  const inLoop = () => {
-    for (started of [1, 2]);
-  };
-  assert.deepEqual(
-    reported(() => void (count++, inPattern(), inLoop())),
-    ["first", "second", "started"],
-  );
-  assert.deepEqual([count, first, second, started], [2, 2, 1, 2]);
+test("a turn cannot change a variable of a module, what it holds, or a static field, whatever their names", () => {
+  for (const [statement, name] of Object.entries({
+    "count += 1": "count",
+    "try { count++; } catch {} count++": "count",
+    "[first, second] = [second, first]": "first",
+    "for (count of [1, 2]);": "count",
+    "connection ??= {}": "connection",
+    "orders.set('a', 1)": "orders",
+    "priceCache.set('a', 1)": "priceCache",
+    "totals[name] = 1": "totals",
+    "delete totals.all": "totals",
+    "totals.all.push(1)": "totals",
+    "totals.byName[name].push(1)": "totals",
+    "totals.byName[name.trim()].length = 1": "totals",
+    "list.push(1)": "list",
+    "LIMITS.max++": "LIMITS",
+    "fromLibrary.kept.push(1)": "fromLibrary",
+    "Order.nextId++": "Order.nextId",
+    "Order.make()": "Order.nextId",
+    "Order.count()": "Order.last",
+    "Order.all.add(1)": "Order.all",
+  }))
+    assert.equal(refused(statement), name, statement);
 });
 
-test("so are objects that such variables hold", () => {
-  const change = () => {
-    orders.set("a", 1);
-    totals["a"] = 1;
-    list.push(1);
-  };
-  change();
-  assert.deepEqual(reported(change), ["orders", "totals", "list"]);
-  assert.deepEqual(reported(change), []);
-});
-
-test("and static fields, by the name of their class", () => {
-  assert.deepEqual(
-    reported(() => void Order.make()),
-    ["Order.made", "Order.nextId"],
-  );
-  assert.deepEqual(
-    reported(() => void new Order().count()),
-    [],
-  );
-});
-
-test("values that are made when they are needed are no state, nor what says that it is a cache", () => {
-  const change = () => {
-    connection ??= {};
-    if (!parser) parser = {};
-    if (late === undefined) {
-      late = {};
-    }
-    Order.get();
-    priceCache.set("a", 1);
-    client.label = "a";
-  };
-  assert.deepEqual(reported(change), []);
-  assert.ok(connection && parser && late);
-});
-
-test("names that mean something else in a function are no variables of the module", () => {
-  const change = (count: number, { list } = { list: [0] }) => {
-    let first = count;
-    for (let second = 0; second < 2; second++) first++;
-    {
-      const orders = new Set<number>();
-      orders.add(first);
-    }
-    try {
-      throw [];
-    } catch (totals) {
-      (totals as number[]).push(1);
-    }
-    list.push(count++);
-    return first;
-  };
-  const [before, length] = [count, list.length];
-  assert.deepEqual(
-    reported(() => void change(1)),
-    [],
-  );
-  assert.deepEqual([count, list.length], [before, length]);
+test("it can change what is volatile, what is no data, and its own variables of the same name", () => {
+  for (const statement of [
+    "hits++; prices.byName.set('a', 1); prices.last = 1; Order.made++; Order.seen.push(1); fromLibrary.lost.push(1)",
+    "client.label = 'a'; pattern.lastIndex = 0; sums.add(1, 2); Error.stackTraceLimit += 0",
+    "let count = 0; count++; { const orders = new Set(); orders.add(1); } try { throw []; } catch (list) { list.push(1); }",
+  ])
+    assert.equal(refused(statement), undefined, statement);
 });
 
 const settings = { limit: 1 };

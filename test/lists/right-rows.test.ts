@@ -180,7 +180,7 @@ test("a unique list that lacks keys admits only those, and checks them against e
 
 test("part 0 knows that another part has left a key out of a global list", async () => {
   const edition = { entry: refusingOdd, options: "{ global: true }" };
-  await using system: any = await startSystem({ shop: club(edition) }, { parts: { shop: 2 } });
+  await using system: any = await startSystem({ shop: club(edition) }, { parts: { shop: 2 } } as never);
   const [admin, members] = [system.client("shop/admin"), system.client("shop/members")];
   const names = [..."abcdef"];
   for (const name of names) await members(name, "0").set("odd");

@@ -119,7 +119,7 @@ test("a job that awaits an event is found, awake and asleep, until the program d
   assert.equal(remainingJobsNote(view), undefined);
 });
 
-test("metrics count sleeping keys and their rows, and one that lists keys gets one warning", async () => {
+test("metrics count sleeping keys and their rows, and one that lists keys has no value", async () => {
   const program = desk().metrics({
     tickets: (_, counts) => counts.keys("tickets"),
     asking: (_, counts) => counts.rows("tickets.asking"),
@@ -132,7 +132,7 @@ test("metrics count sleeping keys and their rows, and one that lists keys gets o
   await node.client("tickets")("rival", "2").tag();
   await sleep();
   await metrics();
-  assert.deepEqual((await metrics()).match(/^(tickets|asking|optional) \d+/gm), [
+  assert.deepEqual((await metrics()).match(/^(tickets|asking|listed|optional) \d+/gm), [
     "tickets 2",
     "asking 1",
     "optional 2",

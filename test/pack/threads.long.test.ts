@@ -171,8 +171,8 @@ describe("installed by pnpm from a checkout that is gone", () => {
 
   test("the checker tells the program's lines from those of the package", async () => {
     const lines = [
-      'import { app, Service } from "maceken";',
-      "const shared = new (class Tally { ticks = 0; })();",
+      'import { app, Service, volatile } from "maceken";',
+      "const shared = volatile(() => new (class Tally { ticks = 0; })());",
       "class Clock extends Service {",
       "  static messages = { start: true }; last = 0;",
       "  start() { this.last = ++shared.ticks; }",

@@ -7,7 +7,7 @@ import { codeOf, TestWorld } from "../lib/test-world.ts";
 const outside = { echo: ([what]: [what: string]) => what };
 
 class Clerk extends Service<typeof outside> {
-  static readonly messages: Messages<Clerk> = { begin: true, beginLater: true, refused: true };
+  static readonly messages: Messages<Clerk> = { begin: true, beginLater: true };
   readonly seen: unknown[] = [];
   count = 0;
 
@@ -22,6 +22,22 @@ class Clerk extends Service<typeof outside> {
     await this.turn.sleep(1);
     this.turn.schedule(() => this.note(id, "after an await"), 10);
   }
+  private onEcho(outcome: Outcome<string>, ...more: unknown[]): void {
+    this.seen.push([outcome.ok && outcome.value, ...more]);
+  }
+  protected note(id: string, what: string): void {
+    this.seen.push(`${id} ${what}`);
+  }
+  #note(what: string, id: string): void {
+    if (this.count++ === 0) this.note(id, what);
+  }
+}
+
+/** The compiler cannot see that this class is a service. */
+class Careless extends Clerk {
+  static {
+    Object.assign(Careless, { messages: { refused: true } });
+  }
   refused(which: number): void {
     const all = [
       () => this.turn.schedule(() => this.note(String(this.count), "state"), 1),
@@ -34,15 +50,6 @@ class Clerk extends Service<typeof outside> {
       () => this.turn.schedule((a: string, b: string) => this.note(b, a), 1, "a", "b"),
     ];
     all[which]!();
-  }
-  private onEcho(outcome: Outcome<string>, ...more: unknown[]): void {
-    this.seen.push([outcome.ok && outcome.value, ...more]);
-  }
-  private note(id: string, what: string): void {
-    this.seen.push(`${id} ${what}`);
-  }
-  #note(what: string, id: string): void {
-    if (this.count++ === 0) this.note(id, what);
   }
 }
 
@@ -165,7 +172,7 @@ test("an arrow that does more, or reads state that may have changed by then, is 
   const node = new TestWorld().node(
     "a",
     app({ version: 1 })
-      .service("clerk", () => new Clerk())
+      .service("clerk", () => new Careless())
       .outside(outside),
   );
   for (const which of [0, 1, 2, 3, 4]) {

@@ -142,13 +142,13 @@ class Worker extends Service {
   }
   wrongWhen(which: string) {
     const reply = this.other.get();
-    if (which === "arrow") this.turn.when(reply, () => {});
+    if (which === "arrow") this.turn.when(reply, [() => {}][0]!);
     if (which === "foreign") this.turn.when(reply, Counter.prototype.add as never);
     if (which === "twice") {
       this.turn.when(reply, this.seenOne);
       this.turn.when(reply, this.seenOne);
     }
-    if (which === "bound") this.turn.when(reply, this.seenOne.bind({}));
+    if (which === "bound") this.turn.when(reply, [this.seenOne.bind({})][0]!);
   }
   private seenOne() {}
   bad() {

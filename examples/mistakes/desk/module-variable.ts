@@ -1,7 +1,8 @@
-/** A variable of the module is not stored, and begins again at each start. Count in a field. */
+/** A volatile variable is not stored, and begins again at each start. Count in a field. */
+import { volatile } from "maceken";
 import { Desk, deskWorld } from "../desk.ts";
 
-let issued = 0;
+let issued = volatile(() => 0);
 
 export class CountsOutside extends Desk {
   protected override number(): number {

@@ -1,18 +1,22 @@
 /**
  * Analyses a module's top-level scope: which of its variables never get another value, and where functions change
  * variables of the module, objects that these hold, or static fields. Such changes are not part of a node's state, so
- * the runtime warns if a turn makes one. Does not decide how anything is compiled.
+ * the runtime refuses them in a turn, unless the variable is declared with `volatile`. Does not decide how anything is compiled.
  */
-import { bare, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { bare, forEachChild, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
 import { type Scope, Scopes } from "../text/scopes.ts";
 
 /** An expression that changes something at module scope. */
 export interface ModuleWrite {
   /** The variable, or the static field. */
   readonly name: string;
-  /** The text of the object that the variable holds, or of the class. Undefined if the variable itself is assigned. */
+  /** The text of the object that is changed, or of the class. Undefined if the variable itself is assigned. */
   readonly object: string | undefined;
-  readonly isStatic: boolean;
+  /** The text of the variable or static field through which the object is reached. */
+  readonly root?: string;
+  readonly how: "variable" | "static" | "property" | "call";
+  readonly isDeclared: boolean;
 }
 
 /** With "unknown", a tool has chosen the names at module scope, so they mean nothing in the next version. */
@@ -45,12 +49,6 @@ const mutatingMethods: ReadonlySet<string> = new Set([
 const isBundle = /\b__commonJS\b|\b__webpack_require__\b|^\/\/ (?:\.\.\/)*node_modules\//m;
 /** Minified names mean nothing to a reader, and something else in the next build. */
 const isMinified = /^.{10000}/m;
-
-/**
- * A variable with such a name is taken for a cache, which may lose its content at any time, so writes to it cause no
- * warning.
- */
-const cacheName = /cache|memo/i;
 
 const noWrites: ModuleScope["writes"] = new Map();
 
@@ -121,24 +119,48 @@ class ScopeReader implements ModuleScope {
   readonly #scopes = new Scopes();
   /** The module's own variables, and what it imports. */
   readonly #variables = new Set<string>();
+  readonly #volatile: MacekenImports;
+  readonly #volatileVariables = new Set<string>();
+  readonly #volatileStatics = new Set<string>();
+  readonly #classes = new Set<string>();
 
   constructor(program: Node, code: string) {
     this.#code = code;
     this.constants = objectsIn(program);
+    this.#volatile = importsOf(program, "volatile");
     for (const statement of program["body"] as Node[]) {
       const declaration: Node = statement["declaration"] ?? statement;
       if (declaration.type === "ImportDeclaration")
         for (const { local } of declaration["specifiers"] as Node[]) this.#variables.add(local.name);
+      else if (isClass(declaration) && declaration["id"] !== null) this.#classes.add(declaration["id"].name);
       else if (declaration.type === "VariableDeclaration")
-        for (const { name } of namesIn(declaration)) this.#variables.add(name);
+        for (const { id, init } of declaration["declarations"] as { id: Node; init: Node | null }[])
+          for (const { name } of namesIn(id)) {
+            this.#variables.add(name);
+            if (this.#isVolatile(init)) this.#volatileVariables.add(name);
+          }
     }
+    if (code.includes("volatile")) this.#findVolatileStatics(program);
     this.#visit(program, { scope: undefined, isInFunction: false, isStatic: false, missing: undefined });
+  }
+
+  #isVolatile(init: Node | null): boolean {
+    return init !== null && isCallOf("volatile", bare(init), this.#volatile);
+  }
+
+  /** Some compilers move `static count = …` behind the class, as `Order.count = …`. */
+  #findVolatileStatics(node: Node): void {
+    if (node.type === "PropertyDefinition" && node["static"] && this.#isVolatile(node["value"]))
+      this.#volatileStatics.add(node["key"].name);
+    if (node.type === "AssignmentExpression" && this.#isVolatile(node["right"]))
+      this.#volatileStatics.add(node["left"].property?.name);
+    if (!isFunction(node)) forEachChild(node, (child) => this.#findVolatileStatics(child));
   }
 
   #visit(node: Node, surrounding: Surrounding): void {
     switch (node.type) {
       case "AssignmentExpression":
-        this.#assignment(node, surrounding);
+        this.#target(node, bare(node["left"]), surrounding);
         break;
       case "UpdateExpression":
         this.#target(node, bare(node["argument"]), surrounding);
@@ -153,7 +175,7 @@ class ScopeReader implements ModuleScope {
       case "CallExpression": {
         const callee = bare(node["callee"]);
         if (callee.type === "MemberExpression" && !callee["computed"] && mutatingMethods.has(callee["property"].name))
-          this.#object(callee["object"], surrounding);
+          this.#object(callee["object"], "call", surrounding);
       }
     }
     this.#scopes.enter(node, surrounding.scope, (child, scope) =>
@@ -165,39 +187,28 @@ class ScopeReader implements ModuleScope {
     return this.#variables.has(name) && this.#scopes.find(name, scope) === undefined;
   }
 
-  #assignment(node: Node, surrounding: Surrounding): void {
-    const left = bare(node["left"]);
-    // `??=` is lazy initialisation, which would be repeated after a restart.
-    const isLazyInit = node["operator"] === "??=" || node["operator"] === "||=";
-    this.#target(
-      node,
-      left,
-      isLazyInit ? { ...surrounding, missing: left["name"] as string | undefined } : surrounding,
-      isLazyInit,
-    );
-  }
-
   /** `target` gets another value. `node` is the expression to which a check can be added. */
-  #target(node: Node, target: Node, surrounding: Surrounding, isLazyInit = false): void {
-    if (target.type === "MemberExpression") return isLazyInit ? undefined : this.#member(target, surrounding);
+  #target(node: Node, target: Node, surrounding: Surrounding): void {
+    if (target.type === "MemberExpression") return this.#member(target, surrounding);
     for (const { name } of namesIn(target)) {
-      if (!this.#isOfModule(name, surrounding) || surrounding.missing === name) continue;
-      this.constants.delete(name);
-      if (surrounding.isInFunction && !cacheName.test(name))
-        this.#write(node, { name, object: undefined, isStatic: false });
+      if (!this.#isOfModule(name, surrounding)) continue;
+      // A variable that is set once, when it is first needed, may still hold a constant.
+      if (node["operator"] !== "??=" && node["operator"] !== "||=" && surrounding.missing !== name)
+        this.constants.delete(name);
+      if (surrounding.isInFunction)
+        this.#write(node, { name, object: undefined, how: "variable", isDeclared: this.#volatileVariables.has(name) });
     }
   }
 
   #member(member: Node, surrounding: Surrounding): void {
-    if (member.type !== "MemberExpression") return;
+    if (member.type !== "MemberExpression" || !surrounding.isInFunction) return;
     const object = bare(member["object"]);
-    const key: Node = member["property"];
-    if (!surrounding.isInFunction) return;
-    if (isMaybeClass(object, surrounding) && !member["computed"] && key.type === "Identifier") {
-      if (cacheName.test(key["name"])) return;
+    if (isMaybeClass(object, surrounding) && !member["computed"]) {
+      const { name } = member["property"] as Node;
       const text = this.#code.slice(object.start, object.end);
-      this.#write(object, { name: key["name"], object: text, isStatic: true });
-    } else this.#object(object, surrounding);
+      this.#write(object, { name, object: text, how: "static", isDeclared: this.#volatileStatics.has(name) });
+    }
+    this.#object(object, "property", surrounding);
   }
 
   #write(node: Node, write: ModuleWrite): void {
@@ -206,14 +217,41 @@ class ScopeReader implements ModuleScope {
     else known.push(write);
   }
 
-  /** Records that the object's content changes. */
-  #object(node: Node, surrounding: Surrounding): void {
-    const object = bare(node);
-    if (object.type !== "Identifier" || !surrounding.isInFunction) return;
-    const name: string = object["name"];
-    if (this.#isOfModule(name, surrounding) && !cacheName.test(name))
-      this.#write(object, { name, object: name, isStatic: false });
+  /** Records that the object's content changes, if a path of properties leads to it from a variable or a static field. */
+  #object(node: Node, how: "property" | "call", surrounding: Surrounding): void {
+    if (!surrounding.isInFunction) return;
+    const path = [bare(node)];
+    while (path[0]!.type === "MemberExpression") path.unshift(bare(path[0]!["object"]));
+    const [first, second] = path as [Node, Node | undefined];
+    const isStatic = first.type === "ThisExpression" ? surrounding.isStatic : this.#isClass(first, surrounding);
+    const root = isStatic ? second : first;
+    if (root === undefined || (isStatic ? root["computed"] : !this.#isOfModule(first["name"], surrounding))) return;
+    // The check evaluates the path again, so it ends before a key that may run code. That object then stands for the changed one.
+    const end = path.findIndex(
+      (each) => each["optional"] === true || (each["computed"] && !isPlainKey(each["property"])),
+    );
+    const checked = path.at(end < 0 ? -1 : end - 1)!;
+    if (checked.end < root.end || (end >= 0 && how === "call")) return;
+    const textOf = ({ start, end }: Node): string => this.#code.slice(start, end).replace(/(?:\/\/.*)?\r?\n\s*/g, "");
+    this.#write(checked, {
+      name: textOf(root),
+      root: textOf(root),
+      object: textOf(checked),
+      how,
+      isDeclared: isStatic
+        ? this.#volatileStatics.has(root["property"].name)
+        : this.#volatileVariables.has(first["name"]),
+    });
   }
+
+  #isClass({ name }: Node, { scope }: Surrounding): boolean {
+    return this.#classes.has(name) && this.#scopes.find(name, scope) === undefined;
+  }
+}
+
+function isPlainKey(key: Node): boolean {
+  if (key.type === "MemberExpression") return !key["computed"] && isPlainKey(key["object"]);
+  return key.type === "Identifier" || key.type === "Literal" || key.type === "ThisExpression";
 }
 
 /** Whether the expression may be a class: `Order`, `this` in a static method, or `this.constructor`. */

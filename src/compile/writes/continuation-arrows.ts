@@ -1,13 +1,26 @@
 /**
  * A *continuation* is a callback for a timer or a reply, which is stored as a method with its arguments. This file
  * tells the runtime which method a continuation calls and which values it adds (text/continuations.ts,
- * heap/classes/stored-arrows.ts). Any other function is refused when it is passed. The module only warns of it as it
- * loads, because a program may never come to that line, and other classes may have a `turn` too.
+ * heap/classes/stored-arrows.ts). Any other function is refused: here if its class is visibly a service, and otherwise
+ * when it is passed, because other classes may have a `turn` too.
  */
 import { isFunction, type Node } from "../text/ast.ts";
+import { Refusal } from "../text/compile-error.ts";
 import { continuationsIn, methodCallOf } from "../text/continuations.ts";
 import { barrierName } from "./barrier-contract.ts";
 import type { ModuleState } from "./module-state.ts";
+
+const remedy =
+  "Let the function do nothing but call one method of the service, as in `(outcome) => this.onReply(outcome, id)`.";
+
+/** Whether the class extends `Service` or declares `messages`. */
+export function isServiceClass({ superClass, body }: Node): boolean {
+  if (superClass === null) return false;
+  const members: readonly Node[] = body.body;
+  if (members.some((member) => member["key"]?.name === "turn")) return false;
+  const parent = superClass.property ?? superClass;
+  return parent.name === "Service" || members.some((member) => member["static"] && member["key"]?.name === "messages");
+}
 
 export function continuationArrows(state: ModuleState, call: Node): void {
   const { code } = state;
@@ -16,10 +29,12 @@ export function continuationArrows(state: ModuleState, call: Node): void {
     const found = isLocalFunction(state, node) ? "it is not written in the call" : methodCallOf(code, continuation);
     if (found === undefined) continue;
     if (typeof found === "string") {
-      // A step of an async function repeats the function's text, and the original already has the warning.
-      const message = `MK_CONTINUATION_ANONYMOUS: this.turn.${taker} will refuse this function: ${found}`;
-      if (mayHaveServices(code) && !code.slice(node.start, node.end).includes(barrierName))
-        state.warnings.push({ offset: node.start, message });
+      // A step of an async function repeats the function's text, and the original is already reported.
+      if (code.slice(node.start, node.end).includes(barrierName)) continue;
+      const problem = `MK_CONTINUATION_ANONYMOUS: this.turn.${taker} cannot store this function: ${found}`;
+      const isOwnTurn = service === "this" && (taker === "when" || code.startsWith("this.turn.", call.start));
+      if (state.isInService && isOwnTurn) state.refusal ??= new Refusal(node.start, problem, undefined, remedy);
+      else if (mayHaveServices(code)) state.warnings.push({ offset: node.start, message: problem });
       continue;
     }
     const { start, end } = found.method["property"] as Node;

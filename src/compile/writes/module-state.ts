@@ -5,7 +5,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { bare, chainNext, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
-import type { Warning } from "../text/compile-error.ts";
+import type { Refusal, Warning } from "../text/compile-error.ts";
 import type { Edits, Replacement } from "../text/edits.ts";
 import type { PreludeNames, RuntimeName } from "./prelude.ts";
 
@@ -46,8 +46,10 @@ export class ModuleState {
   readonly functions: FunctionState[] = [];
   readonly warnings: Warning[] = [];
   usesSharedTemporary = false;
-  /** The position of the first call of `turn.deferReply`, which no longer exists. */
-  deferredReplyAt: number | undefined;
+  /** The first mistake for which a module of the program is refused. A library or a retired module may never come to it. */
+  refusal: Refusal | undefined;
+  /** Whether the innermost class is known to be a service. */
+  isInService = false;
   #temporaries = 0;
 
   constructor(code: string, format: "module" | "commonjs", edits: Edits, names: PreludeNames) {

@@ -7,6 +7,7 @@
  */
 import { bare, isFunction, lastOptionalLink, type Node } from "../text/ast.ts";
 import { hintPrefixes, mutatorNames } from "./barrier-contract.ts";
+import { Refusal } from "../text/compile-error.ts";
 import { continuationArrows } from "./continuation-arrows.ts";
 import { callHint, closingWithHint } from "./keyed-touch.ts";
 import type { ModuleState } from "./module-state.ts";
@@ -19,7 +20,11 @@ export function callExpression(state: ModuleState, call: Node): void {
   const name = staticKey(callee);
   if (name === undefined) return computedCall(state, call, callee);
   if (mutatorNames.has(name)) return mutatorCall(state, call, callee, name);
-  if (name === "deferReply" && callee["object"].property?.name === "turn") state.deferredReplyAt ??= call.start;
+  if (name === "deferReply" && callee["object"].property?.name === "turn")
+    state.refusal ??= new Refusal(
+      call.start,
+      "this.turn.deferReply() no longer exists: return this.turn.event() instead",
+    );
   continuationArrows(state, call);
   if ((name === "call" || name === "apply" || name === "bind") && mayBeMutator(callee["object"]))
     wrapObject(state, callee, `${state.use("f")}(`);

@@ -1,6 +1,8 @@
 /** Relates the changed classes of a start to the kinds of keys, and to their `upgraded`. */
-import { shortName } from "../../heap/classes/class-record.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { type ClassRecord, shortName } from "../../heap/classes/class-record.ts";
 import { classOf, resolveClass } from "../../heap/classes/class-registry.ts";
+import { findField } from "../../heap/loading/field-moves.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import { methodOf } from "../../service/service-class.ts";
@@ -12,7 +14,7 @@ import {
   writtenNames,
 } from "../../lists/rebuild/changed-fields.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
-import type { StartNote, UpgradeFacts } from "./upgrade-facts.ts";
+import type { UpgradeFacts } from "./upgrade-facts.ts";
 
 export class ChangesOfStart {
   readonly #changes: readonly ClassChange[];
@@ -53,18 +55,20 @@ export class ChangesOfStart {
     };
   }
 
-  /** Notes on the fields that are gone when `upgraded` reads them. They are no warnings of the upgrade, which `--strict` would count. */
-  lateReadNotes(): StartNote[] {
-    const messages = new Set<string>();
-    for (const { name, renamed = {} } of this.#changes) {
+  /** Errors: MK_UPGRADE_FAILED if the `upgraded` of a new version reads a field that is gone by then, and so would lose its value. */
+  refuseLateReads(): void {
+    for (const { name, renamed = {} } of this.#from === undefined ? [] : this.#changes) {
       const prototype = this.#services.get(name);
       const from = prototype && this.#lowestFrom(prototype);
       if (from === undefined) continue;
       for (const { kind, name: field } of accessesOfUpgraded(prototype!, from))
-        if (kind === "read" && Object.hasOwn(renamed, field!))
-          messages.add(describeLateRead(shortName(name), field!, renamed[field!]!));
+        if (
+          kind === "read" &&
+          Object.hasOwn(renamed, field!) &&
+          findField(resolveClass(name) as ClassRecord, field!) === undefined
+        )
+          throw lateRead(shortName(name), field!, renamed[field!]!);
     }
-    return Array.from(messages, (message) => ({ level: "warn", message }));
   }
 
   /** The lowest version with which a service of this class has to run `upgraded`. Undefined if none has to. */
@@ -87,9 +91,9 @@ function commonRenames(changes: readonly ClassChange[]): Map<string, string> {
   return renames;
 }
 
-function describeLateRead(className: string, field: string, newName: string | null): string {
-  const read = `upgraded() of ${className} reads ${field}, which renamedFields`;
-  return newName === null
-    ? `${read} deletes first. To use the value, remove that entry, and delete the field at the end of upgraded()`
-    : `${read} renames first. To use the value, read ${newName}`;
+function lateRead(className: string, field: string, newName: string | null): MaceKenError {
+  const message = `upgraded() of ${className} reads ${field}, which renamedFields ${newName === null ? "deletes" : "renames"} first`;
+  const remedy =
+    newName === null ? "Remove that entry, and delete the field at the end of upgraded()." : `Read ${newName}.`;
+  return new MaceKenError("MK_UPGRADE_FAILED", message, { remedy });
 }

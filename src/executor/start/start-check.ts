@@ -182,7 +182,7 @@ export class StartCheck {
       for (const note of this.#addWarnings([stuckCallsWarning])) this.#note(note);
     for (const note of renamedKindNotes(state, app)) this.#note(note);
     const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);
-    for (const note of ofStart.lateReadNotes()) this.#note(note);
+    ofStart.refuseLateReads();
     const isSameOutline = hasSameOutline(state, app);
     const work = isSameOutline
       ? []

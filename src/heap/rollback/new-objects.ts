@@ -33,8 +33,8 @@ const recentSearches = 4;
 /** When those searches have visited this many values in huge objects, they leave out such objects. */
 const maxRecentValues = 200_000;
 const minHugeSize = 1_000;
-/** The searches after rollbacks have that budget again. One counts as at most this many values, so it lasts for 100 or more. */
-const maxChargeOfSearch = 2_000;
+/** How many rollbacks of a turn complete the search without a sign of a miss. */
+const maxPlainSearches = 50;
 /** From this many values on, an object is worth keeping key by key. */
 export const minLargeValues = 64;
 
@@ -97,7 +97,7 @@ export class NewObjects {
   #sizes: WeakMap<object, number> | undefined;
   #budget = initialBudget;
   #recentBudget = maxRecentValues;
-  #missedBudget = maxRecentValues;
+  #plainSearches = 0;
   #visitedCount = 0;
   #visitedChars = 0;
   #bytesPerSweep = minSweepBytes;
@@ -284,10 +284,10 @@ export class NewObjects {
    * unwatched Map or Set, which announces nothing, and share a budget.
    */
   findMissed(isSuspect: boolean): boolean {
-    if (!isSuspect && this.#missedBudget < 0) return false;
-    const [first, before] = [this.#found.length, this.#visitedCount];
-    for (const call of this.#calls) if (call.mayHaveMissed) this.#search(call.searched);
-    if (!isSuspect) this.#missedBudget -= Math.min(this.#visitedCount - before, maxChargeOfSearch);
+    const calls = this.#calls.filter(({ mayHaveMissed }) => mayHaveMissed);
+    if (calls.length === 0 || (!isSuspect && ++this.#plainSearches > maxPlainSearches)) return false;
+    const first = this.#found.length;
+    for (const call of calls) this.#search(call.searched);
     return this.#found.length > first;
   }
 

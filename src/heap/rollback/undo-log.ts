@@ -50,7 +50,7 @@ export class UndoLog implements WriteObserver {
   readonly #onFinish: () => void;
   readonly #open: OpenSavepoint[] = [];
   #writeCount = 0;
-  /** Grows with the announcements for objects that are neither stored nor watched. */
+  /** Grows with the announcements for objects that are neither stored nor watched. Every failed call makes an error, so those do not count. */
   unwatchedCount = 0;
 
   /** `onFinish` is called at the end of the turn, when all collections are in their true order. */
@@ -133,7 +133,7 @@ export class UndoLog implements WriteObserver {
     const shape = shapeIn(object);
     if (shape === undefined) {
       const isWatched = this.#newObjects.has(object);
-      if (!isWatched) this.unwatchedCount++;
+      if (!isWatched && !(object instanceof Error)) this.unwatchedCount++;
       return isWatched;
     }
     // The barrier refuses the write.

@@ -50,7 +50,7 @@ export function programMetrics(
       const value = read(services, counts);
       if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
         throw new Error("it returned no number");
-      if (isElsewhere && Number.isNaN(value)) return [];
+      if (missesSleepers || (isElsewhere && Number.isNaN(value))) return [];
       return [[name, value]];
     } catch (error) {
       if (isElsewhere) return [];
@@ -75,7 +75,7 @@ function warnOfSleepers(name: string, read: object, onNote: (note: Note) => void
   warned.add(read);
   onNote({
     level: "warn",
-    message: `the metric ${name} reads keys, but does not see those that sleep, so its value is wrong`,
+    message: `the metric ${name} reads keys, but does not see those that sleep, so it has no value`,
     fields: {
       remedy: 'Use the second argument, as in (_, counts) => counts.keys("tickets") or counts.rows("tickets.open").',
     },

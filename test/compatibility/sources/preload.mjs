@@ -10,6 +10,8 @@ const { places, log, seed } = JSON.parse(process.env.MACEKEN_KEPT_TEST);
 const tree = pathToFileURL(`${process.cwd()}/`).href;
 
 await import(`${tree}scripts/register.mjs`);
+// Tests watch their turns through variables of their modules.
+globalThis[Symbol.for("maceken.testModules")] = "maceken/test/";
 // Some tests load modules of a project that has a copy of the package. As in the release's repository, a process has only one.
 const hooks = `export const resolve = (specifier, context, next) =>
   next(specifier, /^maceken(?:\\/|$)/.test(specifier) ? { ...context, parentURL: ${JSON.stringify(tree)} } : context);`;

@@ -22,7 +22,7 @@ for (const [what, order, members, before = ""] of [
     "valueOf of a nested object",
     "+bill.sum",
     "born() { this.sum = new Sum(); }",
-    `class Sum { rank = ++Sum.last; static last = 99; valueOf() { return ${rank}; } }`,
+    `class Sum { rank = ++Sum.last; static last = volatile(() => 99); valueOf() { return ${rank}; } }`,
   ],
 ] as const)
   test(`a changed ${what} corrects the list, also if only the version shows the change`, (t) => {

@@ -7,7 +7,7 @@ import { limitBatches } from "../../lib/batch-size.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "../../lib/kernel-on-files.ts";
 
-const base = `const { app, direct, list, Service } = require("maceken");
+const base = `const { app, direct, list, Service, volatile } = require("maceken");
   let codeOf = (bill) => bill.code;
   class Bill extends Service {
     static messages = { set: { creates: true }, peek: { readOnly: true } };

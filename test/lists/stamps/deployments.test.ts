@@ -151,16 +151,14 @@ for (const sleeps of [false, true]) {
     assert.equal(shop.rows, "n1,n2,n3");
   });
 
-  test(`a start notes that \`upgraded\` reads a deleted field, without a warning of the upgrade, ${state}`, () => {
+  test(`a start is refused if \`upgraded\` reads a deleted field, ${state}`, () => {
     const deleted: Edit[] = [["cents = 0;", "static renamedFields = { cents: null }; price() { return this.cents; }"]];
-    const hooks = { "this.euros = this.cents ?? 0": 1, "this.euros = this.price()": 1, "delete this.cents": 0 };
-    for (const [hook, count] of Object.entries(hooks))
-      new Shop(sleeps).load(appWith([...deleted, ...upgraded(hook)]), (loader) => {
-        const effects = loader.finish({ monotonicMs: 0, wallMs: Date.now() });
-        const notes = effects.flatMap((effect) => (effect.kind === "note" ? effect.note.message : []));
-        assert.equal(notes.filter((text) => text.includes("cents, which renamedFields deletes first")).length, count);
-        assert.deepEqual(loader.findings.upgrade!.warnings, []);
+    for (const hook of ["this.euros = this.cents ?? 0", "this.euros = this.price()"])
+      assert.throws(() => new Shop(sleeps).deploy([...deleted, ...upgraded(hook)]), {
+        code: "MK_UPGRADE_FAILED",
+        message: /cents, which renamedFields deletes first/,
       });
+    assert.equal(new Shop(sleeps).deploy([...deleted, ...upgraded("delete this.cents")]), "nothing");
   });
 }
 
