@@ -41,7 +41,7 @@ const groups = {
     express: "5",
     "express-session": "1",
     fastify: "5",
-    hono: "4",
+    hono: "5",
     passport: "0.7",
     "passport-local": "1",
     "reflect-metadata": "0.2",
@@ -49,9 +49,9 @@ const groups = {
     typescript: "5.9",
   },
   openapi: {
-    "@types/node": "20",
+    "@types/node": "26",
     "@valibot/to-json-schema": "1",
-    arktype: "2",
+    arktype: "3",
     "openapi-fetch": "0",
     "openapi-typescript": "7",
     typescript: "5.9",
@@ -60,16 +60,16 @@ const groups = {
   },
   // `npm test` uses these, so Next.js has a fixed version. The last three are for `maceken new --with`.
   next: {
-    "@types/node": "20",
+    "@types/node": "26",
     "@types/react": "19",
     "@types/react-dom": "19",
     next: "16.5.3",
     react: "19",
     "react-dom": "19",
-    typescript: "5.9",
+    typescript: "6.0",
     "@hono/node-server": "latest",
     express: "5",
-    hono: "4",
+    hono: "5",
   },
 } as const;
 

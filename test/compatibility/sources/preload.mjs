@@ -1,23 +1,21 @@
 // Loaded before each kept test file, in the folder of its SourceTree. It registers the loader of the package there, and lets a test go on after an
 // assertion that is known to fail. $MACEKEN_KEPT_TEST has `places`, each "FILE:LINE", and `log`, the file that gets the places which have failed.
-// Its `seed` is for fast-check, which would otherwise draw its own in the tests of releases before 0.5.0.
 import assert from "node:assert/strict";
-import { appendFileSync, readFileSync } from "node:fs";
-import { register } from "node:module";
+import { appendFileSync } from "node:fs";
+import { registerHooks } from "node:module";
 import { pathToFileURL } from "node:url";
 
-const { places, log, seed } = JSON.parse(process.env.MACEKEN_KEPT_TEST);
+const { places, log } = JSON.parse(process.env.MACEKEN_KEPT_TEST);
 const tree = pathToFileURL(`${process.cwd()}/`).href;
 
 await import(`${tree}scripts/register.mjs`);
 // Tests watch their turns through variables of their modules.
 globalThis[Symbol.for("maceken.testModules")] = "maceken/test/";
 // Some tests load modules of a project that has a copy of the package. As in the release's repository, a process has only one.
-const hooks = `export const resolve = (specifier, context, next) =>
-  next(specifier, /^maceken(?:\\/|$)/.test(specifier) ? { ...context, parentURL: ${JSON.stringify(tree)} } : context);`;
-register(`data:text/javascript,${encodeURIComponent(hooks)}`);
-if (readFileSync(process.argv[2], "utf8").includes('from "fast-check"'))
-  (await import("fast-check")).configureGlobal({ seed });
+registerHooks({
+  resolve: (specifier, context, next) =>
+    next(specifier, /^maceken(?:\/|$)/.test(specifier) ? { ...context, parentURL: tree } : context),
+});
 
 function tolerate(error, stack) {
   const place = places.find((each) => stack.includes(`/${each}:`));

@@ -92,7 +92,7 @@ export class SourceTree {
         file,
       ],
       // Without MACEKEN_DAY, the date chooses among the cases of some kept tests.
-      { MACEKEN_KEPT_TEST: JSON.stringify({ places: tolerated, log, seed }), MACEKEN_DAY: String(seed) },
+      { MACEKEN_KEPT_TEST: JSON.stringify({ places: tolerated, log }), MACEKEN_DAY: String(seed) },
     );
     const reported = linesOf(report).map((line) => JSON.parse(line) as TestResult);
     const results = reported.filter(({ title, failure }) => title !== "loads" || failure !== undefined);

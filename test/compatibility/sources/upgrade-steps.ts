@@ -8,7 +8,8 @@ import { join } from "node:path";
 export type Step = "1. defaults" | "2. keyed(make)" | "3. deferReply" | "4. options and spellings" | "7. output";
 
 interface Replacement {
-  readonly step: Step;
+  /** "libraries": the tests run with this tree's version of fast-check. */
+  readonly step: Step | "libraries";
   /** The paths to which it applies. Without it, all modules of examples, projects and tests. */
   readonly in?: RegExp;
   readonly from: RegExp | string;
@@ -78,6 +79,12 @@ const replacements: readonly Replacement[] = [
   { step: "4. options and spellings", in: /^test\/(?:cli\/|lib\/harness)/, from: /"frames"/g, to: '"calls"' },
   { step: "4. options and spellings", from: /--drain-frames/g, to: "--drain-calls" },
   { step: "4. options and spellings", in: /^projects\/product\/server/, from: /^.*"take-back".*$/gm, to: "" },
+
+  { step: "libraries", in: /^test\/lib\/fast-check/, from: "import fc from", to: "import * as fc from" },
+  { step: "libraries", in: /^test\/lib\/fast-check/, from: /export \{ default \}.*/g, to: "export default fc;" },
+  { step: "libraries", from: /^ {2}fc\.assert\(/gm, to: "  return fc.assert(" },
+  { step: "libraries", from: "of fc.sample(", to: "of await fc.sample(" },
+  { step: "libraries", from: "fc.asyncProperty", to: "fc.property" },
 ];
 
 /** Changes the sources in `directory`. Throws if a replacement finds nothing. */
