@@ -101,7 +101,8 @@ for (const { release, installed } of older) {
   const startSite = (build: Installation, directory: string): Promise<RunningNode> => {
     writeSite(build, 1, "0.9");
     writeFiles(build.directory, { "site.ts": forRelease(readFileSync(join(build.directory, "site.ts"), "utf8")) });
-    return whenReady(startServer(build, join(data, directory)));
+    // On Node 26, 0.9.0 ignores the requests of an inherited connection if its keep-alive time is above `headersTimeout`.
+    return whenReady(startServer(build, join(data, directory), 0, build === newest ? "620 s" : "60 s"));
   };
   const takeOver = async (from: Installation, to: Installation, name: string) => {
     const old = await startSite(from, name);

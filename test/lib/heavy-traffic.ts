@@ -18,10 +18,10 @@ import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { startNode } from "maceken";
 import app from "./site.ts";
-const [, , where, http] = process.argv;
+const [, , where, http, httpKeepAliveMs] = process.argv;
 const storage = where.startsWith("postgres:") ? { log: where } : { data: where };
 const server = createServer();
-const node = await startNode({ app, name: "site", ...storage, http, server, httpKeepAliveMs: "620 s", takeOver: true });
+const node = await startNode({ app, name: "site", ...storage, http, server, httpKeepAliveMs, takeOver: true });
 server.on("request", async (request, response) => {
   const [, key, method] = request.url.split("/");
   const args = JSON.parse(await text(request));
@@ -54,8 +54,8 @@ export function writeSite({ directory }: Installation, version: number, defaults
 }
 
 /** Starts the site in the program's own server. `where` is a data directory, or the URL of a database. */
-export function startServer(build: Installation, where: string, port = 0): Started {
-  return build.start("--import", "maceken/register", "server.ts", where, `127.0.0.1:${port}`);
+export function startServer(build: Installation, where: string, port = 0, keepAlive = "620 s"): Started {
+  return build.start("--import", "maceken/register", "server.ts", where, `127.0.0.1:${port}`, keepAlive);
 }
 
 /** Each client repeats one call: the bytes of its document and of its answer, and how long its handler waits. */
