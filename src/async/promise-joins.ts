@@ -3,6 +3,7 @@
  * values. A join that waits is an object of the heap, and so is each of its operands; they settle in the same order of
  * microtasks as native ones do.
  */
+import { Rejection } from "../base/rejection.ts";
 import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
@@ -11,6 +12,7 @@ import { type Combination, DurablePromise, Forward, passOn, promiseOf, settle, s
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 import { noteHandled, rejections } from "./rejections.ts";
 import { childrenOf, isFrame } from "./suspended-calls.ts";
+import { addTaken } from "./taken-errors.ts";
 import { unwindingOf } from "./unwinding.ts";
 import { interestIn } from "./wanted-outcomes.ts";
 
@@ -67,7 +69,14 @@ export class JoinPart implements Waiter {
     if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return passOn(promise, join.result, ok, value);
     // The call above has failed, so it must not go on waiting for another operand.
     if (join.kind === "any" && isUnwound(promise)) return passOn(promise, join.result, ok, value);
-    if (!ok && !["withheld", "gone"].includes(interestIn(join.result))) noteHandled(promise);
+    if (!ok && !["withheld", "gone"].includes(interestIn(join.result))) {
+      // The error of an earlier turn has been reported or handled there.
+      const { fate, source } = rejections()?.get(promise!) ?? {};
+      const isAnswer = source instanceof Object && !isFrame(source) && childrenOf(source).length === 0;
+      if (fate === "relayed" && !(value instanceof Rejection))
+        addTaken(join.result, [{ operand: promise!, isAnswer, isOpen: true }]);
+      noteHandled(promise);
+    }
     const entry =
       join.kind !== "allSettled" ? value : ok ? { status: "fulfilled", value } : { status: "rejected", reason: value };
     touchKey(join.values, this.index)[this.index] = entry;
@@ -136,6 +145,11 @@ export class PromiseInDurableCode extends DurablePromise {
       settle(race.result, false, error);
     }
     return race.result;
+  }
+
+  /** Called by compiled code with the value of a statement such as `void Promise.allSettled(…)`. */
+  static discard(promise: DurablePromise): void {
+    promise.isDiscarded = true;
   }
 
   static resolve(value: unknown): DurablePromise {

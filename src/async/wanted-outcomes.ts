@@ -1,13 +1,16 @@
 /**
  * Decides whether an outcome is still wanted, by following its promise outwards. Holding a call, sending a message again, aborting
- * an effect, removing a timer and reporting an error all ask here. Writes nothing.
+ * an effect, removing a timer and reporting an error all ask here.
  */
 import { none } from "../base/short-list.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { DurablePromise, pending, rejected, waitersOf } from "./durable-promise.ts";
 import { waitsInBlock, withholds } from "./join-barrier.ts";
+import { leftPromises } from "./left-promises.ts";
 import type { Waiter } from "./ready-jobs.ts";
 import { type RejectedPromise, rejections } from "./rejections.ts";
 import { childrenOf, isFrame, isJoin } from "./suspended-calls.ts";
+import { isReceiver, joinEvents, type TakenError } from "./taken-errors.ts";
 
 /**
  * - "wanted": a handler or a job waits, or a function in a `catch` or `finally` block does.
@@ -113,6 +116,65 @@ export function unwantedErrors(): readonly UnwantedError[] {
   return unwanted;
 }
 
+/** An operand whose error a join has taken, and will never deliver. */
+export interface UndeliveredError extends TakenError {
+  /** Code has got the join's outcome, which does not contain the error. */
+  readonly isPassedOver: boolean;
+}
+
+/** To be called when no job is left. Returns each error once. */
+export function takeUndeliveredErrors(): readonly UndeliveredError[] {
+  const events = joinEvents();
+  if (events.length + leftPromises().length === 0) return none;
+  const found: UndeliveredError[] = [];
+  const close = (errors: readonly TakenError[], isPassedOver?: boolean): void => {
+    for (const error of errors) {
+      if (!error.isOpen) continue;
+      touch(error).isOpen = false;
+      if (isPassedOver !== undefined) found.push({ ...error, isPassedOver });
+    }
+  };
+  const settled = events.filter((event) => "promise" in event);
+  // The turn itself reports an error that nothing waits for.
+  const received = settled.filter(
+    ({ promise, waiters }) =>
+      waiters.some(isReceiver) || (waiters.length === 0 && promise.state === rejected && promise.isAbandoned !== true),
+  );
+  for (const { promise } of received) {
+    const delivered = errorsIn(promise.value);
+    close(promise.taken!.filter(({ operand }) => delivered.has(operand.value)));
+  }
+  for (const { promise } of received) close(promise.taken!, promise.state !== rejected);
+  const below = new Set([
+    ...leftPromises(),
+    ...events.flatMap((event) => ("decided" in event ? childrenOf(event.decided) : [])),
+  ]);
+  for (const { promise, waiters } of settled) {
+    const outers = waiters.flatMap(({ passesTo }) => (passesTo?.taken === undefined ? [] : [passesTo]));
+    for (const outer of outers) below.add(outer);
+    const mayBeAwaited = waiters.length === 0 && promise.isAbandoned !== true && promise.isDiscarded !== true;
+    if (outers.length === 0 && !mayBeAwaited) close(promise.taken!, false);
+  }
+  // The loop also visits the promises that it adds.
+  for (const promise of below) {
+    if (promise === null || promise.source === null) continue;
+    if (promise.taken !== undefined && interestIn(promise) === "gone") close(promise.taken, false);
+    for (const child of childrenOf(promise.source)) below.add(child);
+  }
+  return found;
+}
+
+/** The values in the outcome of nested joins. */
+function errorsIn(outcome: unknown): ReadonlySet<unknown> {
+  const values = new Set([outcome]);
+  // The loop also visits the values that it adds.
+  for (const value of values) {
+    const field = (name: string): unknown => Object.getOwnPropertyDescriptor(Object(value), name)?.value;
+    for (const inner of Array.isArray(value) ? value : ["value", "reason", "errors"].map(field)) values.add(inner);
+  }
+  return values;
+}
+
 /** The promises of this turn whose errors code has got or the turn reports, also by way of other promises. */
 export function ownedRejections(): ReadonlySet<DurablePromise> {
   const records = rejections() ?? new Map<DurablePromise, RejectedPromise>();
@@ -122,12 +184,17 @@ export function ownedRejections(): ReadonlySet<DurablePromise> {
   return owned;
 }
 
+/** A cache. The operands of a join never change. */
+const operandsOf = new WeakMap<object, ReadonlySet<DurablePromise | null>>();
+
 /** The promises of this turn whose error this one passes on. */
 function originsOf(promise: DurablePromise, records: ReadonlyMap<DurablePromise, RejectedPromise>): DurablePromise[] {
   const { source } = records.get(promise)!;
-  const children = source === null ? [] : childrenOf(source);
-  // A join may have far more operands than the turn has errors.
-  const few = children.length > records.size ? [...records.keys()].filter((each) => children.includes(each)) : children;
+  if (source === null) return [];
+  // A join may have far more operands than the turn has errors, and a held operand fails it again in each try.
+  const children = operandsOf.get(source) ?? new Set(childrenOf(source));
+  if (children.size > 1) operandsOf.set(source, children);
+  const few = children.size > records.size ? [...records.keys()].filter((each) => children.has(each)) : [...children];
   return few.filter(
     (child): child is DurablePromise =>
       child?.state === rejected && child.value === promise.value && records.has(child),

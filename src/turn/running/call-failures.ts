@@ -4,6 +4,7 @@ import type { DurablePromise } from "../../async/durable-promise.ts";
 import { stackWithWaits } from "../../async/passages.ts";
 import { rejections } from "../../async/rejections.ts";
 import { describeFrame, isFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
+import type { UndeliveredError } from "../../async/wanted-outcomes.ts";
 import { codeOfThrown, MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { splitHandler } from "../../base/service-key.ts";
@@ -78,6 +79,22 @@ export class CallFailures {
     const name = nameOfUnawaited(source, entered.calleeName ?? entered.currentName, state.services);
     this.#note(name === undefined ? unawaited : `${name}: ${unawaited}`, error);
     if (!(error instanceof Rejection)) this.#addLetter(promise, error, job);
+  }
+
+  /**
+   * A join has taken the error of this operand, and no code will get it. If the join has had another result, as `any` has after a
+   * success, the program has allowed for failures, so only a bug counts.
+   */
+  ofOperand({ operand, isAnswer, isPassedOver }: UndeliveredError): void {
+    const error = operand.value;
+    const { code, certainlyDidNotRun } =
+      error instanceof MaceKenError ? error : { code: undefined, certainlyDidNotRun: true };
+    const isKnown = code === "MK_PARKED" || code === "MK_PEER_LOST" || isOwnCancellation(error);
+    const isHarmless = code === "MK_TIMED_OUT" || (isAnswer && certainlyDidNotRun);
+    const isBug = code === undefined || (isHoldable(error) && code !== "MK_OUTSIDE_FAILED");
+    if (isKnown || isHarmless || (isPassedOver && !isBug)) return;
+    // The operands of such an error count one by one.
+    if (operand.taken === undefined || !(error instanceof AggregateError)) this.ofJob(operand, error);
   }
 
   /**

@@ -284,7 +284,12 @@ export const rules = {
       const isPassedOn = run.committed("awaited").some((entry) => entry.at > at && isAbove(entry));
       const isDropped = run.every("ordered").some((entry) => entry.at < at);
       const hasLetter = run.every("lettered").some((each) => !each.isHeld && isSame(error!, each.error));
-      return hasLetter && !isPassedOn && !isDropped;
+      const joins = [id, ...run.ancestorsOf(id)].flatMap((call) =>
+        waitersOf(call, run.kept).flatMap((each) => each.joins),
+      );
+      const isTaken = joins.includes("allSettled") || joins.includes("any");
+      const isTakenEarlier = isTaken && run.every("lettered").every((each) => each.turn !== turn);
+      return hasLetter && !isPassedOn && !isDropped && !isTakenEarlier;
     }),
 
   "a second cancellation by the program spares a clean-up": (run) =>

@@ -139,12 +139,15 @@ function wasTakenBeforeUndo(record: Record, id: string, failure: Entry): boolean
   });
 }
 
-/** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier. */
+/** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier, nor a bug if the await fails. */
 function isTakenByJoin(record: Record, { start, end, joins }: Waiter, error: ErrorFacts, failure: Entry): boolean {
   if (!joins.some(takesErrors)) return false;
   if (end?.taken !== undefined && !joins.slice(1).some(takesErrors))
     return end.taken.some((each) => isSame(error, each));
   const thrown = record.kept.find(({ call, at, error }) => call === start.call && at > start.at && error !== undefined);
+  const hasFailed = end !== undefined && end.what !== "resumed" && thrown?.error?.code !== "AggregateError";
+  const wasDelivered = record.every("resumed", start.id).length > 0;
+  if (error.code === "TypeError" && hasFailed && !wasDelivered) return false;
   if (end?.what === "resumed" || !isCancellation(thrown?.error)) return true;
   const during = cancellationsOf(record, start.key).filter(({ at }) => at > start.at && at <= end!.at);
   return during.length === 0 || during.some(({ at }) => at > failure.at);
