@@ -31,6 +31,7 @@ export class TracedChanges {
   readonly #turn: TracedTurn;
   readonly #trace: RunTrace;
   readonly #positions = new Map<DurablePromise, readonly number[]>();
+  #written: ReadonlySet<object | undefined> | undefined;
   #ofVariables: ReadonlySet<object> | undefined;
   #ofServices: ReadonlySet<object> | undefined;
 
@@ -48,7 +49,8 @@ export class TracedChanges {
   }
 
   isWritten(object: object): boolean {
-    return this.#trace.events.some((event) => event.object === object);
+    this.#written ??= new Set(this.#trace.events.map((event) => event.object));
+    return this.#written.has(object);
   }
 
   /** `path`: the `try` statements that the error of the call has left. */
@@ -102,15 +104,15 @@ export class TracedChanges {
     if (object === timers || object === calls || isProgress(object)) return false;
     const isService = (each: object): boolean => lastNameOf(each) !== undefined || isNamed(this.#turn.state, each);
     if (isService(object)) return true;
-    const traced = [...this.#trace.calls.values()];
     this.#ofVariables ??= reachedObjects(
-      traced.flatMap(({ variables }) => variables),
+      [...this.#trace.calls.values()].flatMap(({ variables }) => variables),
       (each) => !isProgress(each) && !isService(each),
     );
     if (!this.#ofVariables.has(object)) return true;
-    const services = [...this.#ofVariables].filter(isService);
-    const entered = this.#turn.entered.all.map(({ service }) => service);
-    this.#ofServices ??= reachedObjects([...services, ...entered], (each) => !isProgress(each));
+    this.#ofServices ??= reachedObjects(
+      [...[...this.#ofVariables].filter(isService), ...this.#turn.entered.all.map(({ service }) => service)],
+      (each) => !isProgress(each),
+    );
     return this.#ofServices.has(object);
   }
 }
