@@ -31,8 +31,8 @@ export function sourcesOf(release: Release): Readonly<Record<string, string>> {
       export const standing = (): object => new Order();`,
     // For older targets, compilers put these classes into variables that they count: \`_a\`, \`_b\`.
     "src/gifts.ts": `
-      ${isNewer ? 'const Voucher = class { static made = 0; #value = "voucher"; constructor() { Voucher.made++; } label() { return this.#value; } };' : "export const Trial = class { static made = 0; };"}
-      const Coupon = class { static made = 0; #left = "coupon"; constructor() { Coupon.made++; } label() { return this.#left; } };
+      ${isNewer ? 'const Voucher = class { static made = 0; #value = "voucher"; constructor() { void Voucher.made; } label() { return this.#value; } };' : "export const Trial = class { static made = 0; };"}
+      const Coupon = class { static made = 0; #left = "coupon"; constructor() { void Coupon.made; } label() { return this.#left; } };
       const dated = (Base: new () => object) => class extends Base { #days = "days"; static made = 0; label() { return this.#days; } };
       const Ticket = dated(dated.length === 1 ? Object : Array); // Used once, it would be inlined, and no source map has a name then.
       export const gifts = (): { label(): string }[] => [new Coupon(), new Ticket() as never];

@@ -132,8 +132,7 @@ describe("Node still has", () => {
   test("_header of a response, and incoming of a parser", options, async (t) => {
     const server = await listening(t, createHttpServer());
     const client = dial(t, server);
-    const socket = await accepted(t, server);
-
+    await accepted(t, server);
     const ask = () => {
       client.write("GET / HTTP/1.1\r\nhost: here\r\n\r\n");
       return once(server, "request");
