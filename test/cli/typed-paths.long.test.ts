@@ -29,7 +29,7 @@ const listings = [
   ["dead", "--owner"],
   ["effects", "--owner"],
 ] as const;
-const warning = /^warning: .* names no service, kind or key .* orgs\/:org, orgs\/:org\/tickets\/:id\./;
+const warning = /^warning: .* names no service, kind or key .* orgs\/:org, orgs\/:org\/tickets\/:id, notes\/:key\./;
 
 let exportCount = 0;
 

@@ -72,7 +72,9 @@ export function storedOwnersOf(typed: string, kinds: Kinds): string[] {
   const [name] = segments.length > 2 ? [] : storedNamesOf(typed, kinds);
   if (name === undefined || segments.length === 1) return name === undefined ? [] : [name];
   const key = kinds.keyOf(name);
-  return key === undefined ? [] : [...new Set([name, nameOfPath([key.kind.storedAs, segments[1]])])];
+  // The whole text may also spell a key of a kind with `wasUnnamed`, but an owner with a slash is written in quotes.
+  if (key === undefined || key.params[0] !== segments[1]) return [];
+  return [...new Set([name, nameOfPath([key.kind.storedAs, segments[1]])])];
 }
 
 /**
