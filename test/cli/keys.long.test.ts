@@ -30,7 +30,7 @@ async function checkKeys(data: string): Promise<void> {
   assert.deepEqual(await paramsOf("orgs"), ["Ä b", "acme", "big"]);
   assert.deepEqual(await paramsOf("orgs/acme"), ["acme", "acme,1", "acme,2", "acme,3"]);
   assert.deepEqual(await paramsOf('orgs/"Ä b"/tickets'), ["Ä b,1", "Ä b,2"]);
-  assert.match(await desk.text("keys", data, "--limit", "2"), /^ann@example\.org +-.*\norgs\/"Ä b" +orgs/m);
+  assert.match(await desk.text("keys", data, "--limit", "2"), /^ann@example\.org +notes.*\norgs\/"Ä b" +orgs/m);
   assert.match(
     await desk.text("keys", data, "tickets", "--after", "orgs/big/tickets/98"),
     /\norgs\/big\/tickets\/99 .*\n1 key\n$/,

@@ -116,7 +116,7 @@ test("sql has a table for each kind and service, prints three formats, and reads
       "orgs 2: org VARCHAR, plan VARCHAR, price VARCHAR, #secret BIGINT",
       "tickets 5: org VARCHAR, id VARCHAR, title VARCHAR, minutes BIGINT, openedAt TIMESTAMP, closedAt VARCHAR, tags VARCHAR[], timer JSON",
       "process 1: id VARCHAR, value BIGINT",
-      "keys 1: key VARCHAR, value BIGINT",
+      "plains 1: key VARCHAR, value BIGINT",
       "kinds 1: service VARCHAR, value BIGINT",
     ],
   );
@@ -169,10 +169,10 @@ test("a statement changes nothing, reaches no file and loads no extension", asyn
 
 test("an export has the rows of sql in each format, or those of one owner", async () => {
   await text("export", "data", "all");
-  assert.deepEqual(filesIn("all"), ["keys.jsonl", "kinds.jsonl", "orgs.jsonl", "process.jsonl", "tickets.jsonl"]);
+  assert.deepEqual(filesIn("all"), ["kinds.jsonl", "orgs.jsonl", "plains.jsonl", "process.jsonl", "tickets.jsonl"]);
   const tickets = await json("sql", "data", "FROM tickets");
   assert.deepEqual(linesIn("all/tickets.jsonl"), tickets);
-  assert.deepEqual(linesIn("all/keys.jsonl"), [{ key: "ann@example.org", value: 6 }]);
+  assert.deepEqual(linesIn("all/plains.jsonl"), [{ key: "ann@example.org", value: 6 }]);
   assert.match(await refusal("export", "data", "all"), /^MK_DIRECTORY_NOT_EMPTY/);
 
   await text("export", "data", "acme", "--owner", "orgs/acme", "--format", "csv");

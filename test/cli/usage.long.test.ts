@@ -195,7 +195,9 @@ test("an app that does not load is told with the user's line", async () => {
     const { code: status, stderr, stdout } = await folder.run("run", "broken.ts", "--name", "bank", "--data", "data");
     assert.equal(status, exitCode.appFailed, stderr);
     assert.equal(stdout, "");
-    assert.ok(stderr.startsWith(`${code}: `), stderr);
+    // Node itself prints a line of its loader if a module throws something that is no error.
+    const said = text.startsWith("throw '") ? stderr.replace(/^\s*node:internal.*\n.*\n *\^\n/, "") : stderr;
+    assert.ok(said.startsWith(`${code}: `), stderr);
     assert.match(stderr, message);
     assert.doesNotMatch(stderr, /^\s+at /m, "no stack");
   }

@@ -298,9 +298,9 @@ test("libraries work when they are compiled: zod, valibot, fast-check, arktype",
       const entry = v.parse(v.pipe(v.object({ at: v.pipe(v.string(), v.isoDate()), list: v.array(v.union([v.string(), v.number()])) }), v.transform((o) => o.list.length)), { at: "2026-01-01", list: [1, "2"] });
       let runs = 0;
       await fc.assert(fc.property(fc.array(fc.record({ a: fc.integer(), b: fc.string() })), (list) => { runs++; return [...list].reverse().reverse().length === list.length }), { seed: 1 });
-      const failure = await fc.check(fc.property(fc.integer(), (n) => n < 100), { seed: 2 });
+      const failure = await fc.assert(fc.property(fc.integer(), (n) => n < 100), { seed: 2 }).catch((error) => error);
       const ark = type({ id: "number.integer > 0", "name?": "string" });
-      ${print('[parsed, issues, entry, runs, failure.failed, failure.counterexample, ark({ id: 2 }), String(ark({ id: 0 })), (globalThis as any).registered.some((name: string) => name.startsWith("fast-check/"))]')}`,
+      ${print('[parsed, issues, entry, runs, failure instanceof Error, JSON.parse(/Counterexample: (.*)/.exec(failure.message)![1]!), ark({ id: 2 }), String(ark({ id: 0 })), (globalThis as any).registered.some((name: string) => name.startsWith("fast-check/"))]')}`,
   });
   symlinkSync(installed, join(folder, "node_modules"));
   for (const _ of ["cold", "warm"]) {

@@ -50,7 +50,7 @@ function asLoadError(file: string, path: string, error: unknown): MaceKenError {
     name?: unknown;
   } | null;
   const message = String(failure?.message ?? error);
-  // An error from the loader's own thread arrives as a copy, which has lost its class.
+  // The compiler is bundled apart, so its errors are of another copy of the class.
   if (failure?.code === "MK_COMPILE_FAILED") {
     return new MaceKenError("MK_COMPILE_FAILED", message.replace(/\n\s*remedy: .*$/s, ""), {
       cause: error,
