@@ -29,7 +29,7 @@ export class Org extends Service<typeof effects> {
     overview: { readOnly: true, args: [Status, Cursor, Filter.optional()] },
     csv: { readOnly: true, args: [Cursor] },
     escalate: { from: "peers" },
-    leave: { guard: (org) => !org.isLeaving },
+    leave: { guard: (org) => !org.isLeaving, failure: "answer" }, // a failed export is the customer's to retry
   };
   static readonly lists = { all: list((org: Org) => ({ order: org.name, row: { id: org.id, name: org.name } })) };
   readonly id: string;
