@@ -348,7 +348,7 @@ const turns: readonly Mutant[] = [
     name: "held-call-ends",
     file: "executor/input-facts.js",
     invariant: "K1",
-    find: "!== undefined && this.holdsFailure(input);",
+    find: "!== undefined && this.holdsFailure(input, error);",
     replace: "!== undefined && false;",
     why: "a call that is to be held runs its `finally` blocks at the first failure",
   },

@@ -24,6 +24,7 @@ const rules: readonly { readonly pattern: RegExp; readonly except: readonly stri
       // The simulator seeds it inside a turn.
       "test/programs/twin/services.ts",
       // These are programs under test, which use chance as any program may.
+      "test/async/failed-try.test.ts",
       "test/browser/react.test.ts",
       "test/check/apps.test.ts",
       "test/check/gaps.test.ts",

@@ -19,7 +19,7 @@ class Plain extends Service {
   static readonly messages = {
     make: { creates: true },
     run: true,
-    later: true,
+    later: { failure: "answer" },
     read: { readOnly: true },
     whenOpen: { guard: (key: Plain) => key.isOpen, otherwise: "defer" },
   } as const;

@@ -167,10 +167,10 @@ test("a cached key counts as awake, and the app's gauges see it", () => {
   const { awake, asleep, visits } = sleepFigures(kernel);
   const [ofItems] = kernel.keys.countByKind().values();
   assert.deepEqual([awake, asleep, visits, ofItems], [2, 1, 1, { awake: 2, asleep: 1 }]);
-  assert.deepEqual(
-    programMetrics(shop, kernel, () => {}),
-    [["total", 3]],
-  );
+  const gauges = () => programMetrics(shop, kernel, () => {});
+  assert.deepEqual(gauges(), [], "a gauge that misses a sleeping key has no value");
+  keys.read("items/3", countOf);
+  assert.deepEqual(gauges(), [["total", 4]]);
 });
 
 test("a turn or a call that fails leaves nothing in a cached key, also in objects that an earlier write has added", () => {

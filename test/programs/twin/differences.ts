@@ -23,5 +23,5 @@ export const allowedDifferences: Readonly<Record<string, (observation: Observati
   "Some data stay in memory": nothing,
   "Damage is reported when the damaged data are read": nothing,
   "Deleted data stay in the files of sleeping keys for up to seven days": nothing,
-  "The app's own gauges see only the keys that are awake": nothing,
+  "A gauge of the app has no value while it would have to read a sleeping key": nothing,
 };
