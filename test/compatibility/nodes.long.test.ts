@@ -78,7 +78,7 @@ test("numbers sent both ways arrive once and in order, while either end is kille
 
 /** Throws errors that no release has ever heard of. */
 class Teller extends Service {
-  static readonly messages: Messages<Teller> = { fail: true, tell: true };
+  static readonly messages: Messages<Teller> = { fail: { failure: "answer" }, tell: true };
   async fail(code: string): Promise<void> {
     await this.turn.sleep(1);
     throw new MaceKenError(code as ErrorCode, "what happened", { details: { code } });
