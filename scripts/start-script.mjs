@@ -1,5 +1,5 @@
-// Part of the build: works out how the bundle's largest module, `start-….js`, can run as a script, because Node 20 has a code cache
-// only for scripts. The result is `start-script.json`, which src/compile/loader/code-cache.ts reads and describes. The module itself stays
+// Part of the build: works out how the bundle's largest module, `start-….js`, can run as a script, because Node lets a program keep the
+// code of functions that have run only for scripts. The result is `start-script.json`, which src/compile/loader/code-cache.ts reads and describes. The module itself stays
 // an ordinary one, for programs and bundlers that import it.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

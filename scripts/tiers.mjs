@@ -131,7 +131,7 @@ export const tiers = [
     name: "long",
     about: "all other long tests; they take hours",
     short: [],
-    // With the named entries, CI would take far more than its 35 minutes.
+    // With the named entries, CI would take far more than its 25 minutes.
     long: [
       "",
       "compatibility/sources/",

@@ -22,7 +22,7 @@ import { removeDirectory, repository, writeFiles } from "../lib/consumer-project
 
 const { MACEKEN_WINE, MACEKEN_WINDOWS_NODE, XDG_CACHE_HOME } = process.env;
 export const cacheFolder = resolve(MACEKEN_WINE || join(XDG_CACHE_HOME || join(homedir(), ".cache"), "maceken-wine"));
-export const nodeVersion = MACEKEN_WINDOWS_NODE || "26.15.1";
+export const nodeVersion = MACEKEN_WINDOWS_NODE || "26.15.0";
 
 /** Debian 13 has Wine 10. Wine 8 of Debian 12 cannot start Node 24. */
 const debianRelease = "trixie";

@@ -1,6 +1,6 @@
 /**
  * Loads the module that has all of a node's start (`start-….js`) with V8's code cache, so that a restart need not parse
- * and compile it again. Node 20 has such a cache only for scripts. So the module's text is run as a script, with the
+ * and compile it again. Only a script can have a cache that we write after its functions have run. So the module's text is run as a script, with the
  * same lines and columns, and Node gets a small stand-in under the module's name, which exports what the script
  * returns. Later imports of the module get that same copy.
  *
