@@ -79,7 +79,7 @@ async function checkNames(data: string): Promise<void> {
   assert.match((await desk.ask("inspect", data, "orgs/acme.lst")).stderr, /: orgs\/acme has no \.lst/);
   assert.match(
     await desk.text("status", data),
-    /^kind orgs +3 keys\nkind tickets +605 keys\nlist tickets\.byStatus +605 rows$/m,
+    /^kind orgs +3 keys\nkind tickets +605 keys\nkind notes +2 keys\nlist tickets\.byStatus +605 rows$/m,
   );
   for (const args of [["timers", "ls"], ["dead", "ls"], ["effects", "ls"], ["calls", "ls"], ["inspect"]]) {
     const text = await desk.text(...args, data);
@@ -110,7 +110,7 @@ for (const parts of ["1", "2"])
     const metrics = await desk.metrics();
     const total = (series: RegExp): number => [...metrics.matchAll(series)].reduce((sum, [, n]) => sum + Number(n), 0);
     assert.equal(total(/^maceken_keys\{.*kind="tickets"\} (\d+)/gm), 605);
-    assert.equal(total(/^maceken_keys\{.*kind=""\} (\d+)/gm), 2);
+    assert.equal(total(/^maceken_keys\{.*kind="notes"\} (\d+)/gm), 2);
     assert.equal(total(/^maceken_list_rows\{.*list="tickets.everywhere"\} (\d+)/gm), 605);
 
     assert.deepEqual(await desk.json("list", data, "tickets.everywhere", "--rebuild"), {

@@ -124,7 +124,6 @@ test("ES modules, CommonJS, TypeScript, JSON, dual packages, require of ES modul
   const folder = program(mixed);
   for (const state of ["cold", "warm"]) {
     const result = (await output(folder, "src/main.ts")) as unknown[];
-    // Node 20 does not add "module.exports" to the names of CommonJS modules.
     assert.deepEqual(
       (result[8] as string[]).filter((name) => name !== "module.exports"),
       (mixedResult[8] as string[]).filter((name) => name !== "module.exports"),
@@ -312,7 +311,7 @@ test("libraries work when they are compiled: zod, valibot, fast-check, arktype",
       true,
       [100],
       { id: 2 },
-      "id must be positive (was 0)",
+      "id must be positive",
       true,
     ]);
   }

@@ -81,22 +81,17 @@ test("pages have each key once, and a search takes any beginning of a path", asy
     assert.equal((await ask({ command: "key", service })).state, "absent");
 });
 
-test("keys without a kind, and those that have got one later, are paged and searched too", async () => {
+test("the keys of a kind with `wasUnnamed` are paged and searched too", async () => {
   const names = ["ann", "ann@example.org", "ä", "b", ...Array.from({ length: 60 }, (_, i) => `k${i}`)];
-  const apps = {
-    "": app({ version: 1 }).keyed("notes/:id", Note, { wasUnnamed: true }).http({ exactPaths: false }),
-    notes: app({ version: 2 }).keyed("notes/:id", Note, { wasUnnamed: true }),
-  };
-  for (const [kind, each] of Object.entries(apps)) {
-    await using other = await startNode({ ...settings, app: each as (typeof apps)[""], data: join(data, "notes") });
-    if (kind === "") await Promise.all(names.map((name) => other.client("notes")(name).put(name)));
-    const at = `http://127.0.0.1:${other.address.admin!.port}/`;
-    for (const search of ["", "ann", "ann@", "ä", "k", "k5", "z"])
-      assert.deepEqual(
-        (await allRows({ kind, search }, at)).map(({ params }) => params[0]).sort(),
-        names.filter((name) => name.startsWith(search)).sort(),
-      );
-  }
+  const notes = app({ version: 1 }).keyed("notes/:id", Note, { wasUnnamed: true });
+  await using other = await startNode({ ...settings, app: notes, data: join(data, "notes") });
+  await Promise.all(names.map((name) => other.client("notes")(name).put(name)));
+  const at = `http://127.0.0.1:${other.address.admin!.port}/`;
+  for (const search of ["", "ann", "ann@", "ä", "k", "k5", "z"])
+    assert.deepEqual(
+      (await allRows({ kind: "notes", search }, at)).map(({ params }) => params[0]).sort(),
+      names.filter((name) => name.startsWith(search)).sort(),
+    );
 });
 
 test("the overview has the load from before anybody has asked for it", async () => {
