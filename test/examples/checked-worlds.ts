@@ -129,7 +129,7 @@ export const checkedWorlds: readonly CheckedWorld[] = [
   {
     name: "overlay, a table while a node joins",
     what: "overlay/world.ts",
-    expected: { states: 4_916, depth: 34 },
+    expected: { states: 7_206, depth: 39 },
     takes: "quick",
   },
   {

@@ -60,9 +60,19 @@ export const removedSubjects: readonly {
     at: { "0.9.0": inFile("effects/rates-in-parts", 132) },
   },
   {
+    step: "5. builds",
+    why: "a module with a callback that cannot be stored was compiled, with a warning",
+    cut: { "0.9.0": inFile("cli/compile", "87-112") },
+  },
+  {
     step: "7. output",
     why: "`keepsCalls` of `maceken restore --json`",
     at: { "0.9.0": inFile("cli/archive", 53) },
+  },
+  {
+    step: "12. errors",
+    why: "a turn could change a variable of a module, with a warning",
+    cut: { "0.9.0": ["test/cli/module-state.test.ts"] },
   },
 ];
 

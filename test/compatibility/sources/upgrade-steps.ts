@@ -5,7 +5,14 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-export type Step = "1. defaults" | "2. keyed(make)" | "3. deferReply" | "4. options and spellings" | "7. output";
+export type Step =
+  | "1. defaults"
+  | "2. keyed(make)"
+  | "3. deferReply"
+  | "4. options and spellings"
+  | "5. builds"
+  | "7. output"
+  | "12. errors";
 
 interface Replacement {
   /** "libraries": the tests run with this tree's version of fast-check. */
@@ -65,6 +72,15 @@ const replacements: readonly Replacement[] = [
   kindClient("types/uses", "{ described, ann } =", "{ described } ="),
   kindClient("types/uses", "void ann!.", 'void (await import("maceken")).peerKeys<typeof first>("a").sellers("ann").'),
   { step: "2. keyed(make)", in: /^test\/node\/handler-metrics/, from: /"\*\./g, to: '"faultyCounters.' },
+
+  { step: "2. keyed(make)", in: /^test\/cli\/sql-export/, from: /"keys 1:/g, to: '"plains 1:' },
+  { step: "2. keyed(make)", in: /^test\/cli\/sql-export/, from: "all/keys.jsonl", to: "all/plains.jsonl" },
+  {
+    step: "2. keyed(make)",
+    in: /^test\/cli\/sql-export/,
+    from: '"keys.jsonl", "kinds.jsonl", "orgs.jsonl",',
+    to: '"kinds.jsonl", "orgs.jsonl", "plains.jsonl",',
+  },
 
   { step: "3. deferReply", from: /\.deferReply\b/g, to: ".event" },
   { step: "3. deferReply", from: /(?<=type )Deferred\b|\bDeferred(?=<)/g, to: "DurableEvent" },
