@@ -163,9 +163,10 @@ test("three nodes are restored from three moments, and each order is charged onc
   const letters = (await attentionOf(watched as never, 0)).filter(({ see }) => see === "dead");
   assert.deepEqual(
     letters.map(({ what }) => what),
-    ["1 dead letter that cannot run again"],
+    ["1 dead letter", "1 dead letter that cannot run again"],
   );
   await asInGuide("dead drop data/orders --peer stock");
+  await asInGuide("dead drop data/orders --code MK_PEER_LOST");
   assert.match(await maceken("dead ls data/orders"), /^no dead letters/);
   await Promise.all(names.map(stop));
 });
