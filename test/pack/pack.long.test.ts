@@ -80,11 +80,9 @@ describe("the tarball", () => {
     assert.equal(manifest.type, "module");
     assert.equal(manifest.license, "Apache-2.0");
     const parser = readFileSync(join(repository, "node_modules/oxc-parser/package.json"), "utf8");
-    assert.deepEqual(
-      manifest.engines,
-      (JSON.parse(parser) as typeof manifest).engines,
-      "it runs where its compiler does",
-    );
+    assert.deepEqual(manifest.engines, { node: ">=26.0.0" });
+    const { engines } = JSON.parse(parser) as { engines: { node: string } };
+    assert.ok(Number(/>=(\d+)/.exec(engines.node)![1]) <= 26, "its compiler runs wherever it does");
     assert.match(
       manifest.scripts["prepack"] ?? "",
       /set-up\.mjs --from-scratch/,
