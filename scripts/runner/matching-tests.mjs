@@ -2,7 +2,6 @@
 import { Readable } from "node:stream";
 import { spec } from "node:test/reporters";
 
-const notMatching = "test name does not match pattern";
 let matched = 0;
 
 export default async function* report(source) {
@@ -13,8 +12,7 @@ export default async function* report(source) {
 }
 
 /** The runner's own test, which loads the files, always runs and is no match. */
-const isHidden = ({ name, skip, details }) =>
-  skip === notMatching || details.type === "suite" || name.startsWith("loads test/");
+const isHidden = ({ name, details }) => details.type === "suite" || name.startsWith("loads test/");
 
 async function* matching(source) {
   // Tests and suites that have begun. A suite is reported with its first test that matches.
