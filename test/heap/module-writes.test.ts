@@ -85,6 +85,7 @@ test("a turn cannot change a variable of a module, what it holds, or a static fi
     "totals.all.push(1)": "totals",
     "totals.byName[name].push(1)": "totals",
     "totals.byName[name.trim()].length = 1": "totals",
+    "Object.assign(totals, { all: 1 })": "totals",
     "list.push(1)": "list",
     "LIMITS.max++": "LIMITS",
     "fromLibrary.kept.push(1)": "fromLibrary",
@@ -99,6 +100,7 @@ test("a turn cannot change a variable of a module, what it holds, or a static fi
 test("it can change what is volatile, what is no data, and its own variables of the same name", () => {
   for (const statement of [
     "hits++; prices.byName.set('a', 1); prices.last = 1; Order.made++; Order.seen.push(1); fromLibrary.lost.push(1)",
+    "Object.assign({}, totals); Object.assign(prices, { last: 1 }); Object.assign(...[{}])",
     "client.label = 'a'; pattern.lastIndex = 0; sums.add(1, 2); Error.stackTraceLimit += 0",
     "let count = 0; count++; { const orders = new Set(); orders.add(1); } try { throw []; } catch (list) { list.push(1); }",
   ])

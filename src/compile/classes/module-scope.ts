@@ -176,6 +176,8 @@ class ScopeReader implements ModuleScope {
         const callee = bare(node["callee"]);
         if (callee.type === "MemberExpression" && !callee["computed"] && mutatingMethods.has(callee["property"].name))
           this.#object(callee["object"], "call", surrounding);
+        if (callee["object"]?.name === "Object" && callee["property"].name === "assign" && node["arguments"].length > 0)
+          this.#object(node["arguments"][0], "property", surrounding);
       }
     }
     this.#scopes.enter(node, surrounding.scope, (child, scope) =>
