@@ -152,6 +152,12 @@ export class PromiseInDurableCode extends DurablePromise {
     promise.isDiscarded = true;
   }
 
+  /** Called by compiled code with the value of a variable that the function with this result does nothing with but await it. */
+  static keep(result: DurablePromise, join: DurablePromise): DurablePromise {
+    join.keeper = result.keeps ?? (touch(result).keeps = { hasEnded: false, joins: new Set() });
+    return join;
+  }
+
   static resolve(value: unknown): DurablePromise {
     const promise = promiseOf(value);
     if (promise !== undefined) return promise;

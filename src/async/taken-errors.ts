@@ -16,6 +16,13 @@ export interface TakenError {
   isOpen: boolean;
 }
 
+/** Stands for a function whose variables have joins. It keeps neither the function nor its result alive. */
+export interface JoinKeeper {
+  hasEnded: boolean;
+  /** Those that have settled with taken errors, and have not been awaited yet. */
+  readonly joins: Set<DurablePromise>;
+}
+
 /** A promise of this turn that passes on taken errors, or the source of one that no longer waits for all its operands. */
 export type JoinEvent =
   { readonly promise: DurablePromise; readonly waiters: readonly Waiter[] } | { readonly decided: object };
@@ -36,10 +43,18 @@ export function noteJoinEvent(event: JoinEvent): void {
 /** Call it when the waiters get the outcome of a promise that has taken errors. */
 export function passTakenOn(promise: DurablePromise, waiters: readonly Waiter[]): void {
   noteJoinEvent({ promise, waiters });
+  if (waiters.length === 0) promise.keeper?.joins.add(promise);
+  else promise.keeper?.joins.delete(promise);
   for (const waiter of waiters) {
     const outer = isReceiver(waiter) ? undefined : waiter.passesTo!;
     if (outer?.source) addTaken(outer, promise.taken!);
   }
+}
+
+/** Call it when the function has ended. Nothing can await its joins any more. */
+export function endKeeper(keeper: JoinKeeper): void {
+  touch(keeper).hasEnded = true;
+  for (const promise of keeper.joins) noteJoinEvent({ promise, waiters: none });
 }
 
 /** Whether the waiter is a function, or answers a caller. */

@@ -152,7 +152,8 @@ export function takeUndeliveredErrors(): readonly UndeliveredError[] {
   for (const { promise, waiters } of settled) {
     const outers = waiters.flatMap(({ passesTo }) => (passesTo?.taken === undefined ? [] : [passesTo]));
     for (const outer of outers) below.add(outer);
-    const mayBeAwaited = waiters.length === 0 && promise.isAbandoned !== true && promise.isDiscarded !== true;
+    const isDiscarded = promise.isDiscarded === true || promise.keeper?.hasEnded === true;
+    const mayBeAwaited = waiters.length === 0 && promise.isAbandoned !== true && !isDiscarded;
     if (outers.length === 0 && !mayBeAwaited) close(promise.taken!, false);
   }
   // The loop also visits the promises that it adds.

@@ -68,6 +68,22 @@ class Batch extends Service<typeof effects> {
   async discarded(fault: Fault): Promise<void> {
     void Promise.allSettled([this.failsSoon(fault), this.slow()]);
   }
+  async neverAwaited(fault: Fault): Promise<void> {
+    const join = Promise.allSettled([this.failsSoon(fault)]);
+    await this.slow("refuses");
+    await join;
+  }
+  async endsBeforeJoin(fault: Fault): Promise<void> {
+    const join = Promise.allSettled([this.failsSoon(fault), this.slow()]);
+    await this.turn.sleep("10 s");
+    if (this.job !== undefined) return;
+    await this.turn.within("1 h", join);
+  }
+  async cancelledBeforeJoin(fault: Fault): Promise<void> {
+    const join = Promise.allSettled([this.failsSoon(fault)]);
+    await this.slow();
+    await join;
+  }
   async succeeds(fault: Fault): Promise<void> {
     await Promise.any([this.failsSoon(fault), this.slow()]);
   }
@@ -80,6 +96,22 @@ class Batch extends Service<typeof effects> {
   }
   async deliversLater(fault: Fault): Promise<void> {
     const join = Promise.allSettled([this.failsSoon(fault)]);
+    await this.slow();
+    await join;
+  }
+  async deliversInLoop(fault: Fault): Promise<void> {
+    for (let round = 0; round < 3; round++) {
+      const join = Promise.allSettled([this.failsSoon(fault)]);
+      await this.turn.sleep("1 min");
+      await Promise.all([join]);
+    }
+  }
+  async deliversToOther(fault: Fault): Promise<void> {
+    const join = Promise.allSettled([this.failsSoon(fault)]);
+    void this.awaitLater(join);
+    await this.turn.sleep("10 s");
+  }
+  async awaitLater(join: Promise<unknown>): Promise<void> {
     await this.slow();
     await join;
   }
@@ -140,6 +172,9 @@ describe("a join that never delivers its errors", () => {
     "losesRace",
     "siblingFails",
     "discarded",
+    "neverAwaited",
+    "endsBeforeJoin",
+    "cancelledBeforeJoin",
   ])
     it(`leaves a letter for a bug and for a failed effect: ${form}`, () => {
       assert.deepEqual(lettersOf(form, "bug"), ["the bug"]);
@@ -153,7 +188,14 @@ describe("a join that never delivers its errors", () => {
   });
 });
 
-for (const form of ["delivers", "deliversAny", "deliversLater", "deliversReturned"])
+for (const form of [
+  "delivers",
+  "deliversAny",
+  "deliversLater",
+  "deliversInLoop",
+  "deliversToOther",
+  "deliversReturned",
+])
   it(`an error that code gets leaves no letter: ${form}`, () => assert.deepEqual(lettersOf(form, "bug"), []));
 
 it("a clean-up that is held writes no more in a large join than in a small one", () => {
