@@ -63,7 +63,7 @@ export function traceRun(trace: RunTrace | undefined): void {
   listenToWrites(trace && ((object) => trace.add({ object })));
 }
 
-/** Called by compiled code. `kind` is 0 after a statement, 1 after one that awaits, and 2 after `target.name = await …`. */
+/** Called by compiled code. `kind` is 0 after a statement, 1 after one that awaits, and 2 after `target.name = await …` or `[…] = await …`. */
 export function passCheckpoint(kind: number, site?: number): void {
   runTrace?.pass(kind, site);
 }

@@ -277,6 +277,62 @@ class Till extends Service<typeof effects> {
       else throw error;
     }
   }
+  async rethrowsBySwitch() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch (error) {
+      await this.tell("refund r1");
+      switch ((error as Error).message) {
+        case "frozen":
+          throw new Rejection("sorry");
+        default:
+          throw error;
+      }
+    }
+  }
+  async rethrowsByPromise() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch (error) {
+      await this.tell("refund r1");
+      return Promise.reject(error);
+    }
+  }
+  async rethrowsByFunction() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch (error) {
+      await this.tell("refund r1");
+      rethrow(error);
+    }
+  }
+  async rethrowsByMethod() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch (error) {
+      await this.tell("refund r1");
+      this.fail(error);
+    }
+  }
+  async rethrowsByAsyncMethod() {
+    try {
+      [this.receipt] = await Promise.all([this.charge()]);
+      this.spend();
+    } catch (error) {
+      await this.#refundAndFail(error);
+    }
+  }
+  async #refundAndFail(error: unknown) {
+    await this.tell(`refund ${this.receipt}`);
+    throw error;
+  }
+  fail(error: unknown): void {
+    throw error;
+  }
   async awaitsInFinally() {
     try {
       this.receipt = await this.charge();
@@ -335,6 +391,33 @@ class Till extends Service<typeof effects> {
       if (error instanceof Rejection) return;
       throw error;
     }
+  }
+  async switchRecovers() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch (error) {
+      await this.tell("refund r1");
+      switch ((error as Error).message) {
+        case "no":
+          break;
+        default:
+          throw error;
+      }
+    }
+  }
+  async methodRecovers() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch (error) {
+      await this.tell("refund r1");
+      this.failIfBug(error);
+    }
+  }
+  failIfBug(error: unknown): void {
+    if (error instanceof Rejection) return;
+    throw error;
   }
   async callerRecovers() {
     try {
@@ -429,6 +512,14 @@ class Till extends Service<typeof effects> {
   }
 }
 
+class LenientTill extends Till {
+  override fail(): void {}
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}
+
 class Refund {
   readonly till: Till;
 
@@ -446,11 +537,11 @@ const effects = {
   tell: effect(async (_, _text: string) => {}),
 };
 
-async function start(form: string, options: { failure?: "hold" | "answer"; isNew?: true } = {}) {
+async function start(form: string, options: { failure?: "hold" | "answer"; isNew?: true; type?: typeof Till } = {}) {
   isRepaired = false;
   const seen = { answer: "none", charges: 0, told: [] as string[] };
   const shop = app({ version: 1, failure: options.failure })
-    .keyed("tills/:id", Till)
+    .keyed("tills/:id", options.type ?? Till)
     .keyed("tills/:id/accounts/:name", Account)
     .outside(effects);
   const fakes = {
@@ -493,6 +584,7 @@ const undone = [
   ...["changesThroughVariable", "sendsInTry", "endsKey", "triesAfterAwait", "triesHelperAfterAwait", "triesInFallback"],
   ...["skipsInnerCatch", "joins", "draws", "awaitsInCatch", "awaitsAndReplaces", "awaitsInFinally", "awaitsInDisposal"],
   ...["awaitsBelowRethrow", "awaitsAtOnce", "changesOnlyVariables"],
+  ...["rethrowsBySwitch", "rethrowsByPromise", "rethrowsByFunction", "rethrowsByMethod", "rethrowsByAsyncMethod"],
 ];
 
 describe("the changes are undone, and the refund goes out once", () => {
@@ -523,11 +615,16 @@ describe("the changes are undone, and the refund goes out once", () => {
 });
 
 describe("the turn stays if a catch recovers", () => {
-  for (const form of ["recovers", "mayRecover", "callerRecovers", "joinRecovers"])
+  for (const form of ["recovers", "mayRecover", "switchRecovers", "methodRecovers", "callerRecovers", "joinRecovers"])
     it(form, async () => {
       await using run = await start(form);
       assert.deepEqual([run.seen.answer, run.seen.told, run.read().cents], ["ok", ["refund r1"], -400]);
     });
+
+  it("because a subclass has overridden the method that throws", async () => {
+    await using run = await start("rethrowsByMethod", { type: LenientTill });
+    assert.deepEqual([run.seen.answer, run.seen.told, run.read().cents], ["ok", ["refund r1"], -400]);
+  });
 });
 
 describe("the call is held, and goes on after a repair", () => {

@@ -124,6 +124,7 @@ interface Owner {
   readonly methods: ReadonlySet<string>;
   readonly definitions: NamedFunctions;
   readonly constants: Constants;
+  readonly functions: NamedFunctions;
   /** Whether its functions are certainly called in turns, and whether they probably are. */
   readonly mustBeDurable: boolean;
   readonly usesTurns: boolean;
@@ -165,9 +166,11 @@ class AsyncModule {
     this.#functions = new Map([...this.#names.functions, ...this.#names.durables]);
   }
 
-  /** Below the top level of the module, another variable may hide a constant. */
-  #constantsAt(site: DeclarationSite | undefined): Constants {
-    return site?.how === "var" ? this.#constants : new Map();
+  /** Below the top level of the module, another variable may hide a constant or a function. */
+  #namesAt(site: DeclarationSite | undefined): Pick<Owner, "constants" | "functions"> {
+    if (site?.how !== "var") return { constants: new Map(), functions: new Map() };
+    const functions = new Map([...this.#functions].filter(([name]) => !this.#changing.has(name)));
+    return { constants: this.#constants, functions };
   }
 
   visit(node: Node, site: DeclarationSite | undefined): void {
@@ -209,7 +212,7 @@ class AsyncModule {
     const owner = {
       text: "this",
       ...methodsOf(node),
-      constants: this.#constantsAt(site),
+      ...this.#namesAt(site),
       mustBeDurable: isService,
       usesTurns,
     };
@@ -289,7 +292,7 @@ class AsyncModule {
       text,
       methods: new Set<string>(),
       definitions: new Map(),
-      constants: this.#constantsAt(site),
+      ...this.#namesAt(site),
       mustBeDurable: true,
       usesTurns: true,
     };
@@ -348,6 +351,7 @@ class AsyncModule {
       sites,
       formerSites: formerSpellings.map((spelling) => new AwaitSites(code, outermost, storage, spelling)),
       methods: owner.methods,
+      callees: { methods: owner.definitions, functions: owner.functions },
       changing: this.#changing,
       compileInner: (node) => {
         let inner = known.get(node);
