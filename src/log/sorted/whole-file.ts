@@ -33,13 +33,8 @@ export function writeSortedFile(
 }
 
 /** Like `writeSortedFile`, with the entries of a merge. Its sources are in `directory`, and stay there. */
-export function mergeSortedFiles(
-  disk: Disk,
-  directory: string,
-  merge: SortedMerge,
-  intoDirectory = directory,
-): SortedFileSize {
-  return writeFile(disk, intoDirectory, merge.into, (writer) => mergeSteps(disk, directory, merge, writer));
+export function mergeSortedFiles(disk: Disk, directory: string, merge: SortedMerge): SortedFileSize {
+  return writeFile(disk, directory, merge.into, (writer) => mergeSteps(disk, directory, merge, writer));
 }
 
 function writeFile(

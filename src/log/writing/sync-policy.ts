@@ -18,13 +18,10 @@ export interface SyncPolicy {
   observe(tookMs: number, idleMs: number | undefined): void;
 }
 
-export interface AdaptiveSyncOptions {
-  /** Groups larger than this never get a blocking sync. */
-  readonly maxBlockingBytes?: number;
-  /** If a sync is expected to take longer than this, it goes to the pool. */
-  readonly maxBlockingMs?: number;
-}
-
+/** Larger groups never get a blocking sync. */
+const maxBlockingBytes = 128 * 1024;
+/** If a sync is expected to take longer than this, it goes to the pool. */
+const maxBlockingMs = 1;
 /**
  * Caps the estimate, so that half a dozen fast syncs are enough to return to blocking syncs after an arbitrarily slow
  * one.
@@ -46,23 +43,16 @@ const stallMs = 20;
  * Before the first sync there is no estimate, and the pool is used.
  */
 export class AdaptiveSyncPolicy implements SyncPolicy {
-  readonly #maxBytes: number;
-  readonly #maxMs: number;
   estimateMs = Infinity;
   #wasIdleDuringSync = false;
   #blocked = 0;
-
-  constructor(options: AdaptiveSyncOptions = {}) {
-    this.#maxBytes = options.maxBlockingBytes ?? 128 * 1024;
-    this.#maxMs = options.maxBlockingMs ?? 1;
-  }
 
   chooseBlocking(groupBytes: number): boolean {
     return (
       this.#wasIdleDuringSync &&
       this.#blocked < maxBlockingSyncs &&
-      groupBytes <= this.#maxBytes &&
-      this.estimateMs < this.#maxMs
+      groupBytes <= maxBlockingBytes &&
+      this.estimateMs < maxBlockingMs
     );
   }
 

@@ -38,19 +38,12 @@ export async function partsInDatabase(log: string, name: string): Promise<number
 }
 
 /**
- * Stores the number of parts of a new node, or checks that of a known one; 1 stands for a node in one piece. `waitMs`
- * is how long to wait for a database that is away, and `goesOn` says whether to wait longer. Errors: MK_PARTS_DIFFER,
- * MK_COPY_UNFINISHED, MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
+ * Stores the number of parts of a new node, or checks that of a known one; 1 stands for a node in one piece.
+ * Errors: MK_PARTS_DIFFER, MK_COPY_UNFINISHED, MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
  */
-export async function claimPartsInDatabase(
-  log: string,
-  name: string,
-  count: number,
-  waitMs = 0,
-  goesOn?: () => boolean,
-): Promise<void> {
+export async function claimPartsInDatabase(log: string, name: string, count: number): Promise<void> {
   const url = parseLogUrl(log);
-  return withSession(url, url.ports.nowMs() + waitMs, (session) => claimPartsIn(session, url, name, count), goesOn);
+  return withSession(url, 0, (session) => claimPartsIn(session, url, name, count));
 }
 
 /** Like `claimPartsInDatabase`, in an open session. The caller must close the session if this throws. */

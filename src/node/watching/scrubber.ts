@@ -22,33 +22,26 @@ export interface ScrubberPorts {
   onNote(note: Note): void;
 }
 
-export interface ScrubPace {
-  /** The pause after each window. With the default, 4 MiB are read in a second, or 100 GiB in seven hours. */
-  readonly pauseMs: number;
-  /** The pause between two passes is 20 times as long as a pass, but at least this, and at most a day. */
-  readonly minRestMs: number;
-}
-
 const windowBytes = 256 * 1024;
-const usualPace: ScrubPace = { pauseMs: 60, minRestMs: 10_000 };
+/** The pause after each window. So 4 MiB are read in a second, or 100 GiB in seven hours. */
+const pauseMs = 60;
+/** The pause between two passes is 20 times as long as a pass, but at least this, and at most a day. */
+const minRestMs = 10_000;
 const restPerPass = 20;
 const maxRestMs = 86_400_000;
 
 export class Scrubber {
   readonly #disk = new NodeDisk();
   readonly #ports: ScrubberPorts;
-  readonly #pace: ScrubPace;
   #isStopped = false;
   #windows = 0;
 
-  constructor(ports: ScrubberPorts, pace = usualPace) {
+  constructor(ports: ScrubberPorts) {
     this.#ports = ports;
-    this.#pace = pace;
   }
 
   /** Resolves some time after `stop`. It never keeps the process alive. */
   async run(): Promise<void> {
-    const { pauseMs, minRestMs } = this.#pace;
     while (!this.#isStopped) {
       this.#windows = 0;
       await this.#pass();
@@ -93,7 +86,7 @@ export class Scrubber {
         const steps = sortedCheckSteps(this.#disk, id, (await file.stat()).size, windowsOf(windowBytes));
         for (let step = steps.next(); ;) {
           if (step.done === true) return step.value.damage[0]?.error;
-          await delay(this.#pace.pauseMs, undefined, { ref: false });
+          await delay(pauseMs, undefined, { ref: false });
           if (!this.#isWanted(id)) return "unknown";
           this.#windows++;
           position = step.value.offset;
