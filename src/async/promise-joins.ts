@@ -9,7 +9,7 @@ import { registerClass } from "../heap/classes/class-registry.ts";
 import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
 import { barrierOf, settleOperand } from "./join-barrier.ts";
 import { type Combination, DurablePromise, Forward, passOn, promiseOf, settle, subscribe } from "./durable-promise.ts";
-import { enqueue, type Waiter } from "./ready-jobs.ts";
+import { enqueue, noteThrown, type Waiter } from "./ready-jobs.ts";
 import { noteHandled, rejections } from "./rejections.ts";
 import { childrenOf, isFrame } from "./suspended-calls.ts";
 import { addTaken } from "./taken-errors.ts";
@@ -168,6 +168,8 @@ export class PromiseInDurableCode extends DurablePromise {
 
   static reject(reason: unknown): DurablePromise {
     const made = new DurablePromise(null);
+    // The program has raised this error itself, so it undoes the turn like one that is thrown.
+    noteThrown(reason);
     settle(made, false, reason);
     return made;
   }

@@ -300,6 +300,38 @@ class Till extends Service<typeof effects> {
       return Promise.reject(error);
     }
   }
+  async rejects() {
+    await this.charge();
+    this.cents -= 500;
+    return Promise.reject(new Rejection("no"));
+  }
+  async rejectsAtOnce() {
+    try {
+      await this.charge();
+      this.spend();
+    } catch {
+      this.tell("refund r1");
+      return Promise.reject(new Rejection("sorry"));
+    }
+  }
+  async rejectsInTry() {
+    try {
+      await this.charge();
+      this.cents -= 500;
+      await Promise.reject(new Rejection("no"));
+    } catch (error) {
+      this.tell("refund r1");
+      throw error;
+    }
+  }
+  async returnsHelper() {
+    try {
+      this.receipt = await this.charge();
+      this.spend();
+    } catch (error) {
+      return this.#refundAndFail(error);
+    }
+  }
   async rethrowsByFunction() {
     try {
       await this.charge();
@@ -584,6 +616,7 @@ const undone = [
   ...["changesThroughVariable", "sendsInTry", "endsKey", "triesAfterAwait", "triesHelperAfterAwait", "triesInFallback"],
   ...["skipsInnerCatch", "joins", "draws", "awaitsInCatch", "awaitsAndReplaces", "awaitsInFinally", "awaitsInDisposal"],
   ...["awaitsBelowRethrow", "awaitsAtOnce", "changesOnlyVariables"],
+  ...["rejectsAtOnce", "rejectsInTry", "returnsHelper"],
   ...["rethrowsBySwitch", "rethrowsByPromise", "rethrowsByFunction", "rethrowsByMethod", "rethrowsByAsyncMethod"],
 ];
 
@@ -600,6 +633,11 @@ describe("the changes are undone, and the refund goes out once", () => {
       const account = run.system.read("shop/accounts")("t", "a");
       assert.deepEqual([cents, order?.cents ?? 100, account.cents, items.size], [100, 100, 100, 0]);
     });
+
+  it("without a block, if the handler returns a rejected promise", async () => {
+    await using run = await start("rejects");
+    assert.deepEqual([run.seen.answer, run.read().cents], ["Rejection", 100]);
+  });
 
   it("in the turn that creates the key", async () => {
     await using run = await start("awaitsAtOnce", { isNew: true });

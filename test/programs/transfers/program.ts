@@ -6,7 +6,7 @@ export type Store = (typeof stores)[number];
 
 const options = {
   /** How the block gets the receipt. "copy" is a field that is assigned in a statement of its own. */
-  receipt: ["id", "variable", "field", "flag", "list", "copy"],
+  receipt: ["id", "variable", "field", "pattern", "flag", "list", "copy"],
   /** The charge is awaited inside the `try`, or before it. */
   charge: ["inside", "inside", "before"],
   wait: ["effect", "limit", "helper", "join"],
@@ -14,6 +14,8 @@ const options = {
   mover: ["handler", "method", "asyncMethod"],
   block: ["catch", "finally", "recovers"],
   refund: ["sends", "starts", "awaits", "sleepsFirst"],
+  /** How a `catch` block passes the error on. */
+  rethrow: ["throw", "throw", "switch", "promise", "method"],
   /** What stands around the method with the `try`. */
   caller: ["none", "awaits", "rethrows", "reports"],
   error: ["rejection", "rejection", "bug", "none"],
@@ -59,6 +61,7 @@ function chargeOf({ receipt, wait }: Program): readonly [string, string] {
     id: [`${awaited};`, `"r1"`],
     variable: [`receipt = ${awaited};`, "receipt"],
     field: [`this.receipt = ${awaited};`, "this.receipt"],
+    pattern: [`[this.receipt] = await Promise.all([this.charge()]);`, "this.receipt"],
     flag: [`${awaited}; isCharged = true;`, `(isCharged ? "r1" : "")`],
     list: [`receipts.push(${awaited});`, "receipts.join()"],
     copy: [`receipt = ${awaited}; this.receipt = receipt;`, "this.receipt"],
@@ -78,8 +81,14 @@ export function sourceOf(program: Program): string {
     awaits: `await this.turn.outside("refund", ${receipt});`,
     sleepsFirst: `await this.turn.sleep(5); this.turn.outside("refund", ${receipt});`,
   }[program.refund];
+  const rethrow = {
+    throw: "throw error;",
+    switch: `switch (error.name) { case "RangeError": throw new Error("other"); default: throw error; }`,
+    promise: "return Promise.reject(error);",
+    method: "this.fail(error);",
+  }[program.rethrow];
   const blocks = {
-    catch: `catch (error) { ${refund} throw error; }`,
+    catch: `catch (error) { ${refund} ${rethrow} }`,
     finally: `finally { ${refund} }`,
     recovers: `catch { ${refund} }`,
   };
@@ -108,6 +117,7 @@ export function sourceOf(program: Program): string {
     }
     async charge() { return await this.turn.outside("charge"); }
     async refundLater(receipt) { await this.turn.sleep(5); await this.turn.outside("refund", receipt); }
+    fail(error) { throw error; }
     move(alias) { ${steps.join(" ")} }
     async moveAsync(alias) { ${steps.join(" ")} }
   }`;
