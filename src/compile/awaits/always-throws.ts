@@ -7,14 +7,18 @@ import { Refusal } from "../text/compile-error.ts";
 import type { NamedFunctions } from "./function-flow.ts";
 import { Variables } from "./variables.ts";
 
-export interface Callees {
+export interface KnownFunctions {
   readonly methods: NamedFunctions;
   /** Only those that are never replaced, and that no variable around the class hides. */
   readonly functions: NamedFunctions;
 }
 
 /** Returns undefined if the block may end without an error. Otherwise returns the methods that must not be overridden for that to hold. */
-export function alwaysThrows(block: Node, variables: Variables, callees: Callees): readonly string[] | undefined {
+export function alwaysThrows(
+  block: Node,
+  variables: Variables,
+  callees: KnownFunctions,
+): readonly string[] | undefined {
   const relied = new Set<string>();
   const known = { awaited: new Map<Node, boolean>(), plain: new Map<Node, boolean>() };
 
