@@ -4,9 +4,10 @@
  */
 import { type HistoryRow, rowLayouts, typeOfRow } from "./history-rows.ts";
 import type { Subject } from "./history-rules.ts";
-import { BoundedCopy, hiddenText } from "./history-values.ts";
+import { BoundedCopy, hiddenText, searchValue } from "./history-values.ts";
 
-const maxSecrets = 32;
+/** One value adds at most a quarter of them, so that it does not push out those of the others. */
+const maxSecrets = 128;
 const maxTextsInValue = 16;
 /** A smaller number is more likely to be an amount or a count. */
 const minSecretNumber = 100_000_000;
@@ -14,6 +15,8 @@ const minSecretNumber = 100_000_000;
 const commonText = /^(?:.{0,3}|[\p{L}_]{0,15})$/su;
 /** A shorter secret is masked only where it is a whole text. */
 const minQuotedLength = 8;
+/** A cut text that ends with fewer characters of a secret stays as it is. */
+const minCutLength = 3;
 /** A long secret is known by its beginning, because its copy may have been cut. */
 const comparedLength = 64;
 
@@ -53,7 +56,7 @@ export class Secrets {
     for (let at = 1 + rowLayouts[type].fields.length; at < row.length; at++) row[at] = this.#maskValue(row[at]);
   }
 
-  /** The known secrets that the beginning of this value contains. */
+  /** The known secrets that this value contains. */
   findIn(value: unknown): string[] {
     const texts = this.#texts.length === 0 ? [] : textsIn(value);
     return this.#texts.filter((secret) => texts.some((text) => text.includes(secret.slice(0, comparedLength))));
@@ -66,6 +69,7 @@ export class Secrets {
       if (secret.length >= minQuotedLength) masked = masked.replaceAll(secret, hiddenText);
       const cutAt = secret.length > comparedLength ? masked.indexOf(secret.slice(0, comparedLength)) : -1;
       if (cutAt >= 0) masked = masked.slice(0, cutAt) + hiddenText;
+      else if (masked.endsWith("…")) masked = withoutCutSecret(masked, secret);
     }
     return masked;
   }
@@ -82,26 +86,31 @@ export class Secrets {
 
   #copy({ name, hides }: Subject, value: unknown, parameters?: readonly string[]): Copy {
     const copy = new BoundedCopy(value, hides, name, parameters);
-    this.learn(copy.hidden);
+    this.learn(copy.isCut ? searchValue(value, hides, name, parameters).hidden : copy.hidden);
     return copy;
   }
 
-  /** Remembers the texts in these values as secrets. The reader of a history may meet more than fit, and then needs the latest. */
+  /** Remembers the texts in these values as secrets. The oldest are forgotten first, and of one call's texts, the last. */
   learn(values: readonly unknown[]): void {
-    for (const text of values.flatMap(textsIn)) {
-      if (!commonText.test(text) && text !== hiddenText && !this.#texts.includes(text)) this.#texts.push(text);
+    const texts = new Set(values.flatMap((value) => textsIn(value).slice(0, maxTextsInValue)));
+    const secrets = [...texts].filter((text) => !commonText.test(text) && text !== hiddenText);
+    for (const text of secrets.slice(0, maxSecrets / 4).reverse()) {
+      if (!this.#texts.includes(text)) this.#texts.push(text);
       if (this.#texts.length > maxSecrets) this.#texts.shift();
     }
   }
 }
 
-/** A text itself, or the first texts and long numbers in another value. */
+/** The cut of a copy may have left only the beginning of a secret at the end of a text. */
+function withoutCutSecret(text: string, secret: string): string {
+  for (let length = Math.min(secret.length, comparedLength); length >= minCutLength; length--)
+    if (text.endsWith(`${secret.slice(0, length)}…`)) return text.slice(0, -length - 1) + hiddenText;
+  return text;
+}
+
+/** A text itself, or the texts and long numbers in another value. */
 function textsIn(value: unknown): string[] {
-  const leavesOf = (each: unknown): string[] => {
-    if (typeof each === "object" && each !== null) return Object.values(each).flatMap(leavesOf);
-    return typeof each === "string" || (typeof each === "number" && each >= minSecretNumber) ? [String(each)] : [];
-  };
-  return typeof value === "string"
-    ? [value]
-    : leavesOf(new BoundedCopy(value, () => false).value).slice(0, maxTextsInValue);
+  if (typeof value === "string") return [value];
+  const { leaves } = searchValue(value, () => false);
+  return leaves.filter((each) => typeof each === "string" || Number(each) >= minSecretNumber).map(String);
 }

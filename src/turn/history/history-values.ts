@@ -16,6 +16,8 @@ export type Hides = (name: string, path: string) => boolean;
 export const maxMembers = 1_000;
 const maxValueBytes = 1_024;
 const maxDepth = 32;
+/** A search looks at about this many members of a value, so a turn does not pay for the size of the state. */
+const maxSearched = 4_000;
 const plainText = /^[ !#-[\]-~]*$/;
 const maxBigint = 10n ** 1_000n;
 
@@ -111,7 +113,7 @@ function jsonBytesOf(text: string): number {
 export class BoundedCopy {
   readonly value: unknown;
   isCut = false;
-  /** The values that were left out. */
+  /** The values that were left out, before the cut. */
   readonly hidden: unknown[] = [];
   readonly #hides: Hides;
   readonly #parameters: readonly string[] | undefined;
@@ -189,23 +191,13 @@ export class BoundedCopy {
 
   #copyList(values: readonly unknown[], path: string): unknown[] {
     const list: unknown[] = [];
+    const parameters = this.#ancestors.length === 1 ? this.#parameters : undefined;
     for (let at = 0; at < values.length && this.#take(at === 0 ? 0 : 1); at++) {
-      const copy = this.#copyMember(this.#nameInList(values, at, path) || String(at), values[at], path);
+      const name = parameters ? nameOfArgument(parameters, at) : nameInList(values, at, path, this.#hides);
+      const copy = this.#copyMember(name, values[at], path);
       if (copy !== undefined) list.push(copy);
     }
     return list;
-  }
-
-  /** An argument has the name of its parameter, and the second of a pair, such as a header, has the first as its name. */
-  #nameInList(values: readonly unknown[], at: number, path: string): string | undefined {
-    const parameters = this.#ancestors.length === 1 ? this.#parameters : undefined;
-    if (parameters === undefined) {
-      const [first] = values;
-      const isNamed = at === 1 && values.length === 2 && typeof first === "string";
-      return isNamed && this.#hides(first, `${path}.${first}`) ? first : undefined;
-    }
-    const name = parameters[Math.min(at, parameters.length - 1)];
-    return name?.startsWith("...") ? name.slice("...".length) : parameters[at];
   }
 
   #copyMember(name: string, value: unknown, parentPath: string): unknown {
@@ -214,4 +206,55 @@ export class BoundedCopy {
     this.hidden.push(value);
     return this.#copyText(hiddenText);
   }
+}
+
+/** The second of a pair, such as a header, has the first as its name. */
+function nameInList(values: readonly unknown[], at: number, path: string, hides: Hides): string {
+  const [first] = values;
+  const isNamed = at === 1 && values.length === 2 && typeof first === "string";
+  return isNamed && hides(first, `${path}.${first}`) ? first : String(at);
+}
+
+function nameOfArgument(parameters: readonly string[], at: number): string {
+  const name = parameters[Math.min(at, parameters.length - 1)];
+  return (name?.startsWith("...") ? name.slice("...".length) : parameters[at]) || String(at);
+}
+
+type Found = Record<"hidden" | "leaves", unknown[]>;
+
+/**
+ * Finds the hidden members of a value and its other primitives, also beyond the cut of its copy. Sibling objects share the effort, and the
+ * members of long lists come last, so that a large object does not crowd out the others.
+ */
+export function searchValue(root: unknown, hides: Hides, rootPath = "", parameters?: readonly string[]): Found {
+  const found: { value: unknown; isHidden: boolean; rank: number }[] = [];
+  /** Returns how many members it has looked at. */
+  const search = (value: unknown, path: string, depth: number, share: number, rank: number): number => {
+    const members = typeof value === "object" && value !== null ? firstMembers(value) : undefined;
+    if (typeof members !== "object" && typeof value !== "symbol")
+      found.push({ value: members ?? value, isHidden: false, rank });
+    if (typeof members !== "object" || share <= 0 || depth === maxDepth) return 0;
+    const { names, values } = members;
+    let used = values.length;
+    let objectsLeft = values.filter((each) => typeof each === "object").length;
+    const innerRank = rank * (names === undefined ? values.length : objectsLeft + 1);
+    for (const [at, member] of values.entries()) {
+      const key = depth === 0 && parameters ? nameOfArgument(parameters, at) : names?.[at];
+      const name = typeof key === "string" ? key : nameInList(values, at, path, hides);
+      const memberShare = typeof member === "object" ? (share - used) / objectsLeft-- : 0;
+      if (member !== undefined && hides(name, `${path}.${name}`))
+        found.push({ value: member, isHidden: true, rank: innerRank });
+      else used += search(member, `${path}.${name}`, depth + 1, memberShare, innerRank);
+    }
+    return used;
+  };
+  try {
+    search(root, rootPath, 0, maxSearched, 1);
+  } catch {
+    // As in a copy, a getter may throw.
+  }
+  const result: Found = { hidden: [], leaves: [] };
+  for (const { value, isHidden } of found.sort((a, b) => a.rank - b.rank))
+    result[isHidden ? "hidden" : "leaves"].push(value);
+  return result;
 }

@@ -23,6 +23,9 @@ const effects = {
   get: effect(async (_, url: string): Promise<void> => Promise.reject(new Error(`${url} gave 401`)), {
     retryDelayMs: "1 h",
   }),
+  quote: effect(async (_, _about: unknown, text: string): Promise<void> => Promise.reject(new Error(`${text}?`)), {
+    retryDelayMs: "1 h",
+  }),
   leaky: effect(
     async (_, apiKey: string): Promise<void> => {
       throw new Error(`the key ${apiKey} is wrong`);
@@ -37,7 +40,7 @@ class Vault extends Service {
 }
 
 const names =
-  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater".split(
+  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater register".split(
     " ",
   );
 
@@ -113,6 +116,12 @@ class Account extends Service<typeof effects> {
     this.value = { inputTokens };
   }
   pay(_card: unknown, _note: string) {}
+  async register(about: unknown, input: string | { login: { password: string } }, password: string, padding: number) {
+    const text = typeof input === "string" ? password : input.login.password;
+    await this.turn.outside("post", [text, "x"]);
+    await this.turn.outside("post", ["x".repeat(padding), text]);
+    await this.turn.outside("quote", about, text);
+  }
 }
 
 const shopWith = (options: object = {}) => {
@@ -195,6 +204,29 @@ test("the parts of a hidden object stay hidden, also in the error of an effect t
   const history = await read("7");
   assert.doesNotMatch(JSON.stringify(history), /s3cr3t|40001111/);
   assert.match(history.waiting[0].error, /https:..\[hidden\]:\[hidden\]@crm.example gave 401/);
+});
+
+test("a secret stays hidden however long the other arguments are, also where a cut leaves only its beginning", async () => {
+  const rows = (count: number, row: (at: number) => unknown) => Array.from({ length: count }, (_, at) => row(at));
+  const abouts = [
+    "x".repeat(2_000),
+    rows(5_000, (at) => `line ${at}`),
+    rows(50, () => rows(500, (at) => ({ at }))),
+    rows(300, (at) => ({ token: `token-number-${at}` })),
+  ];
+  for (const [at, about] of abouts.entries())
+    for (const args of [
+      ["", secret],
+      [{ login: { password: secret } }, ""],
+    ]) {
+      const id = `long-${at}-${typeof args[0]}`;
+      account(id)
+        .register(about, ...args, 1_003)
+        .catch(() => {});
+      await until("the effect has failed", async () => (await text(id)).includes("failure"));
+      assert.doesNotMatch(JSON.stringify(await read(id)), /s3c/, id);
+      assert.match(await text(id), /xxx","\[hidden\]"/, id);
+    }
 });
 
 test("a long key with many steps does not stall a path with wildcards", { timeout: 30_000 }, async () => {
