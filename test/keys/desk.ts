@@ -78,7 +78,7 @@ export class Org extends Service<typeof effects> {
     await this.turn.sleep(1);
   }
   close() {
-    this.turn.end();
+    this.turn.end({ keepKeysBelow: true });
   }
   note(text: string) {
     this.notes.push(text);

@@ -37,7 +37,7 @@ class Club extends Service {
   }
   end(lastMember?: string) {
     if (lastMember !== undefined) void ref(Member, this.name, lastMember).join();
-    this.turn.end();
+    this.turn.end({ keepKeysBelow: true });
   }
 }
 

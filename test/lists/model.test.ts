@@ -40,7 +40,7 @@ class Owner extends Service {
     return read(Item.lists.own, tag, bounds);
   }
   end() {
-    this.turn.end();
+    this.turn.end({ keepKeysBelow: true });
   }
   erase() {
     this.turn.erase();

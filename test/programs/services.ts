@@ -493,7 +493,7 @@ class Actor extends Service<typeof effects> {
         for (let index = 0; index < crowdSize; index++) void ref(Filler, this.turn.self.key!, `${index}`).create();
         return this.note("crowd", id);
       case "end":
-        this.turn.end();
+        this.turn.end({ keepKeysBelow: true });
         return this.note("end", id);
       case "erase":
         void this.work(id, "effect");

@@ -41,6 +41,7 @@ import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { AskedSleeper } from "../../turn/running/deferred-requests.ts";
 import { KeyOpener, type OpenerPorts } from "./key-opener.ts";
+import { hasKeysBelow } from "./required-owners.ts";
 import { OwnKeys } from "./own-key.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { hasVolatileFields, isOfVolatileValue, StaleVolatiles } from "./stale-volatiles.ts";
@@ -217,6 +218,10 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   timersOf(name: string): readonly TimerState[] | undefined {
     return this.indexes.isLive ? this.indexes.work.timers.of(name).map(([, timer]) => timer) : undefined;
+  }
+
+  hasKeysBelow(turn: ActiveTurn, service: object): boolean {
+    return hasKeysBelow(turn, this.indexes, service);
   }
 
   /** Searching a key for objects with volatile fields would cost its size. So if the node has any such object, each service counts as having one. */

@@ -5,6 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, nameOfPath } from "../../base/service-key.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
+import { prefixBelow } from "../../service/kinds.ts";
 import { requireEntry } from "../../service/message-table.ts";
 import { LiveRead, topics } from "../../turn/state/live-reads.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
@@ -14,6 +15,26 @@ import type { KeyIndexes } from "./key-indexes.ts";
 function existsInTurn({ state, entered }: ActiveTurn, name: string): boolean | undefined {
   const key = entered.findByName(name, state.keyed!);
   return key === undefined ? state.keyed!.has(name) || undefined : key.fate === "kept";
+}
+
+/** Reads names only until it finds a key. The index lacks the keys that this turn has made. Errors: MK_LOG_DAMAGED. */
+export function hasKeysBelow(turn: ActiveTurn, { kinds, allNames }: KeyIndexes, service: object): boolean {
+  const owner = turn.knownName(service)!;
+  const key = kinds.keyOf(owner);
+  const below = key === undefined ? [] : kinds.below(key.kind);
+  // A call may outlive its key, whose name may have a new owner by now.
+  const isLeaving = turn.state.ended?.has(service) === true || turn.entered.isErasing(owner, kinds);
+  if (below.length === 0 || isLeaving) return false;
+  if (
+    turn.entered.all.some(
+      ({ name, fate }) => fate === "kept" && name !== undefined && name !== owner && kinds.ownerOf(name) === owner,
+    )
+  )
+    return true;
+  for (const kind of below)
+    for (const name of allNames.withPrefix(kind, prefixBelow(kind, key!.params[0]!)))
+      if (existsInTurn(turn, name) !== false) return true;
+  return false;
 }
 
 /** For a request that would make its key. Does not wake the owner. Errors: MK_NO_SUCH_KEY; MK_LOG_DAMAGED. */

@@ -20,6 +20,8 @@ export interface TurnKeys<Turn> {
   makeDirectCalls(turn: Turn): TurnCalls;
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
   timersOf(name: string): readonly TimerState[] | undefined;
+  /** Whether the service is an owner with keys below it, awake or asleep, at this point of the turn. Errors: MK_LOG_DAMAGED. */
+  hasKeysBelow(turn: Turn, service: object): boolean;
   /** Has the turn undone and run again with this key awake, if the key sleeps. */
   requireAwake(turn: Turn, name: string): void;
   /** Wakes a key in this turn, if it sleeps. The rest of the turn must run no code of the key. */

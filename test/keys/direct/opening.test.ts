@@ -268,9 +268,12 @@ test("so does a callee whose volatile field cannot be made, or whose `restarted(
 });
 
 test("no key is made below a sleeping owner that has ended in the turn", () => {
-  const own = withTickets(1).call("orgs.--a.run", (org) => (org.turn.end(), codeOf(ticket("new").make)));
+  const own = withTickets(1).call(
+    "orgs.--a.run",
+    (org) => (org.turn.end({ keepKeysBelow: true }), codeOf(ticket("new").make)),
+  );
   const called = withTickets(1).call("desk.run", () => {
-    callee(Org, "a").run((org) => org.turn.end());
+    callee(Org, "a").run((org) => org.turn.end({ keepKeysBelow: true }));
     return codeOf(ticket("new").make);
   });
   assert.deepEqual([own, called], ["MK_NO_SUCH_KEY", "MK_NO_SUCH_KEY"]);

@@ -259,7 +259,7 @@ class Member extends Service<typeof effects> {
         this.job = undefined;
         return;
       case "end":
-        return this.turn.end();
+        return this.turn.end({ keepKeysBelow: true });
       case "erase":
         return this.turn.erase();
     }
