@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync } from "node:fs";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
@@ -43,6 +46,11 @@ const { scripts, dependencies } = JSON.parse(readFileSync(join(project, "package
 installation.add(Object.keys(dependencies));
 execFileSync("npm", ["run", "build"], { ...installation.spawnOptions(), cwd: project });
 const readings = new Readings();
+const mailProvider = createServer((_request, response) => response.end())
+  .listen(0, "127.0.0.1")
+  .unref();
+await once(mailProvider, "listening");
+const mailUrl = `http://127.0.0.1:${(mailProvider.address() as AddressInfo).port}`;
 
 function environmentFor(users: number): Record<string, string> {
   return {
@@ -50,6 +58,7 @@ function environmentFor(users: number): Record<string, string> {
     PORT: "0",
     SITE_URL: "http://127.0.0.1",
     LOGIN_SECRET: "this secret is only for the benchmark of MaceKen",
+    MAIL_URL: mailUrl,
     BETTER_AUTH_TELEMETRY: "0",
   };
 }

@@ -5,9 +5,13 @@
 #   docker run -d --name bank --init --restart always -v bank:/data \
 #     --stop-timeout 20 -p 127.0.0.1:8080:8080 \
 #     bank run bank.ts --name bank --data /data/bank --http 0.0.0.0:8080 \
-#     --awake-memory 256MB
+#     --public --awake-memory 256MB
 #   docker exec bank node_modules/.bin/maceken status /data/bank
 #   docker stop bank && docker rm bank    # before you run a new image
+#
+# --public lets an app without `authenticate` serve everybody who reaches the
+# port, which -p limits to this machine. Remove it before you publish the port
+# to others, unless the app is public or a gateway checks its callers.
 #
 # --stop-timeout is --effect-grace (5 s) and 15 s. `run --spare` shortens a
 # crash, and needs twice the memory.

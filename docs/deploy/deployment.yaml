@@ -2,6 +2,10 @@
 # no persistent volume, so the new pod loads the data while the old one serves.
 # Take the Services from statefulset.yaml.
 #
+# The app needs `authenticate`, or the node refuses to listen on 0.0.0.0. If
+# it is public, or only a gateway with a login reaches it, add --public.
+# For /metrics, add --admin 0.0.0.0:9090, and move the probes to that port.
+#
 # - Raise the app's `version` in every release. Otherwise the new pod stays a
 #   standby, which is never ready, until you delete the old one.
 # - After the take-over, the old container starts again and ends with

@@ -30,9 +30,10 @@ ALTER ROLE maceken SET log_parameter_max_length = 0;
 --   ?sslmode=verify-full&sslrootcert=/etc/ssl/db.pem
 --
 -- Node does not trust Amazon's authority by default, and `pg` checks
--- certificates with sslmode=require too. If the URL says nothing and the
--- server insists on TLS, as RDS and Azure do, the node encrypts without
--- checking the certificate, and warns.
+-- certificates with sslmode=require too. Without sslmode in the URL or
+-- PGSSLMODE, the node asks for TLS and checks no certificate. Beyond loopback,
+-- it then warns, and refuses a server without TLS. sslmode=prefer and allow
+-- accept such a server, and sslmode=disable does not ask for TLS.
 --
 -- COMPRESSION makes commits faster. If your tables were created without it:
 --

@@ -1,6 +1,10 @@
 # One StatefulSet for each node, with the image of the Dockerfile. A volume
 # belongs to one pod at a time, so an update has a gap.
 #
+# The app needs `authenticate`, or the node refuses to listen on 0.0.0.0. If
+# it is public, or only a gateway with a login reaches it, add --public.
+# For /metrics, add --admin 0.0.0.0:9090, and move the probes to that port.
+#
 # - To deploy: kubectl set image statefulset/bank bank=registry.example/bank:2
 # - If the new version does not start: kubectl rollout undo statefulset/bank
 # - To go back from a version that has run, deploy the old image with

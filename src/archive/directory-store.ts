@@ -3,7 +3,7 @@ import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from "nod
 import { join } from "node:path";
 import { wallMs } from "../base/timers-node.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
-import { retryWhileHeldLater, syncDirectoryLater } from "../system/files.ts";
+import { gitIgnoreName, ignoreInGit, retryWhileHeldLater, syncDirectoryLater } from "../system/files.ts";
 
 /** A partly written object of this age belongs to a process that was killed. */
 const abandonedMs = 3_600_000;
@@ -27,6 +27,8 @@ export class DirectoryStore implements ObjectStore {
   makeFolder(folder: string): Promise<void> {
     return this.#use(async () => {
       await mkdir(join(this.shown, folder), { recursive: true, mode: 0o700 });
+      // Not in the archive's root, which may have other files too.
+      ignoreInGit(join(this.shown, folder));
       await syncDirectoryLater(this.shown);
     });
   }
@@ -76,13 +78,15 @@ export class DirectoryStore implements ObjectStore {
   tidy(folder: string): Promise<void> {
     return this.#use(async () => {
       const directory = join(this.shown, folder);
-      for (const name of ((await readdir(directory).catch(unlessMissing)) ?? []).filter(isPartial)) {
+      const names = ((await readdir(directory).catch(unlessMissing)) ?? []).filter((name) => name !== gitIgnoreName);
+      for (const name of names.filter(isPartial)) {
         const path = join(directory, name);
         const { mtimeMs = Infinity } = (await stat(path).catch(unlessMissing)) ?? {};
         if (wallMs() - mtimeMs > abandonedMs) await unlink(path).catch(unlessMissing);
       }
+      if (names.every(isPartial)) await unlink(join(directory, gitIgnoreName)).catch(unlessMissing);
       // This fails, as intended, if the folder is not empty.
-      await rmdir(directory).catch(() => {});
+      await rmdir(directory).catch(() => ignoreInGit(directory));
     });
   }
 

@@ -41,7 +41,8 @@ const onLogin = new WeakMap<object, () => void>();
  *
  * Live answers have these limits:
  * - A dead connection is noticed within 25 seconds. An answer that depends only on the time changes within about 10 seconds.
- * - A handler's Rejection replaces the answer at once. `authenticate` is asked again within a minute, and a guard of the path within two.
+ * - A handler's Rejection replaces the answer at once. A login that `authenticate` no longer accepts gets no answer after 5 seconds. A guard of
+ *   the path is asked again within two minutes.
  * - HTTP/1.1 has six connections for all windows. Four visible windows keep one open, and others ask about once a second. Without HTTPS,
  *   except on localhost, only the window with the focus keeps one. Hidden windows pause. Each `EventSource` takes a connection too.
  * - If a proxy holds events back, the page notices after 4 seconds and then asks about once a second. For another origin, the proxy must allow
@@ -62,7 +63,7 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
   });
   const requests = requestsTo(url, options);
   const listening = listeningOf(requests);
-  const calls = pageCalls(requests, options, listening.shown);
+  const calls = pageCalls(requests, options, listening);
   const messagesOf = (receiver: Receiver, target?: object): object =>
     byName((method) => {
       if (isHook(method)) return undefined;
@@ -84,15 +85,12 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
     const service = messagesOf(named, withoutProperties(ofKey));
     return service;
   });
-  onLogin.set(api, () => {
-    calls.loginChanged();
-    listening.forget();
-  });
+  onLogin.set(api, calls.loginChanged);
   return api as BrowserClient<A, C>;
 }
 
 /**
- * Call it when a user has logged in or out without a new page being loaded. The client drops its live answers and asks again. In all windows, a call
+ * Call it when a user has logged in or out without a new page being loaded. In all windows, clients drop their live answers and ask again, and a call
  * that is under way goes on only if the node confirms that its user is still the same; otherwise it throws MK_CLIENT_UNREACHABLE.
  *
  * Without this function, a page that has had no answer yet also gives up a call that has not run if a cookie that scripts can see has changed,

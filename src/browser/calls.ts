@@ -4,6 +4,7 @@ import type { BrowserOptions, KeepName } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { deliver, forProgram, maxAgeMs } from "./delivery.ts";
 import { keptCalls, type KeptCalls, type StoredCall } from "./kept-calls.ts";
+import type { PageListening } from "./listening.ts";
 import { shareLoginChanges, visibleCookies } from "./login.ts";
 import type { Message } from "./message-path.ts";
 import { hasStorage } from "./page.ts";
@@ -16,13 +17,13 @@ export interface PageCalls {
 }
 
 /**
- * `shown` resolves when the answers of the page's live queries reflect the given turn. With the option `keep`, calls
+ * A call waits until the page's live queries show it, and a change of the login drops their answers. With the option `keep`, calls
  * are *kept* in `localStorage` until they are answered (kept-calls.ts).
  */
 export function pageCalls(
   requests: Requests,
   options: BrowserOptions<KeepName>,
-  shown: (turn: number) => unknown,
+  { shown, forget }: PageListening,
 ): PageCalls {
   const { keep, onKept, deadlineMs = keep ? maxAgeMs : 30_000 } = options;
   const keptByName = new Map<string, KeptCalls>();
@@ -43,6 +44,7 @@ export function pageCalls(
     // the user. This request asks it to.
     if (currentKept) requests.send("-/live", ticketHeaders, AbortSignal.timeout(10_000)).catch(() => {});
     void currentKept?.send();
+    forget();
   });
 
   return {

@@ -4,6 +4,7 @@
  * error, one exit code.
  */
 import type { HttpAddresses, HttpPort } from "../node/server/node-http.ts";
+import { isLoopback } from "../base/loopback.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { DirectoryParent } from "./directory/directory-parent.ts";
@@ -222,10 +223,12 @@ class Parent {
 
   #childOptions(): Partial<RunOptions> {
     const taken = this.#whole?.address;
-    // The host stays as it was given, because it decides who may use the dashboard.
+    // The host decides who needs a login. It stays as it was given, unless an inherited port is open to more machines.
     const addressOf = (port: HttpPort): string | undefined => {
       const at = this.#wanted(port);
       const bound = this.#ports.addresses[port] ?? taken?.[optionOfPort[port]];
+      if (at !== undefined && bound !== undefined && isLoopback(at.host) && !isLoopback(bound.host))
+        return showHostPort(bound);
       return at && showHostPort({ ...at, port: (bound ?? at).port });
     };
     const listen = this.#runOptions.listen === undefined ? undefined : taken?.listen;

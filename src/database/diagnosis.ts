@@ -48,7 +48,7 @@ export async function cautions(session: DatabaseSession): Promise<Note[]> {
     void notes.push({ level: "warn", message, fields: { remedy } });
   if (session.isUnverified)
     warn(
-      "PostgreSQL requires TLS, so the connection is encrypted, but the server's certificate is not checked",
+      "the connection to PostgreSQL is encrypted, but the server's certificate is not checked",
       "Add sslmode=verify-full&sslrootcert=FILE to --log.",
     );
   if (row["logs_parameters"] === true)

@@ -60,7 +60,10 @@ const remedies: readonly (readonly [RegExp, string])[] = [
     /^\w*(?:CERT|UNABLE_TO_VERIFY)/,
     "Add sslmode=verify-full&sslrootcert=FILE to --log, with the certificate of the authority that signed the server's. pg checks it with sslmode=require too.",
   ],
-  [/^ .*does not support SSL/, "Switch ssl on in the server, or take sslmode out of --log and PGSSLMODE."],
+  [
+    /^ .*does not support SSL/,
+    "Switch ssl on in the server. If you trust the network with the node's data and private key, add sslmode=disable to --log.",
+  ],
   [/^(?:ENOENT|EACCES|EISDIR) .*(?:open|read)/, "Correct the file that sslrootcert, sslcert or sslkey names in --log."],
   [/^(?:ENOTFOUND|EAI_AGAIN) /, "Correct the host in --log. With --wait the node waits until the name is known."],
   [

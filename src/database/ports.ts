@@ -30,6 +30,8 @@ export type DatabaseResult = Pg.QueryResult<Record<string, unknown>>;
 
 /** A client of the package `pg`, as far as it is used. */
 export interface DatabaseClient {
+  /** A name, an address, or the directory of a Unix socket. */
+  readonly host?: string;
   /** Truthy if the client uses TLS. */
   readonly ssl?: unknown;
   /** The ID of the server's process, or one that a pooler has made up. */

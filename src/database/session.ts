@@ -6,6 +6,7 @@
 import { randomInt } from "node:crypto";
 import type * as Pg from "pg";
 import { MaceKenError } from "../base/error.ts";
+import { isLoopback } from "../base/loopback.ts";
 import { whyWaiting } from "./diagnosis.ts";
 import { errorStateOf, poolerRemedy, troubleOf } from "./failures.ts";
 import type { LogUrl } from "./log-url.ts";
@@ -30,10 +31,8 @@ const slowMs = 1_000;
 /** An answer that keeps arriving may take so many times as long as a silent one. */
 const arrivingFactor = 10;
 
-/** This parameter is added for a server that refuses connections without TLS, if the URL says nothing about TLS. */
-const unverified = "sslmode=no-verify";
-/** The URLs of the servers that have refused connections without TLS. */
-const needTls = new Set<string>();
+/** The values of sslmode that settle whether a connection has TLS. `pg` applies them. */
+const fixedModes = /^(?:disable|require|verify-ca|verify-full|no-verify)$/;
 /**
  * The URLs of the servers that are known not to be a pooler that shares sessions. A server is checked again after any
  * failure, because its pooler may have been given another mode.
@@ -44,10 +43,7 @@ export class DatabaseSession {
   /** The URL of the one server to which this connection leads. */
   readonly server: string;
   readonly ports: DatabasePorts;
-  /**
-   * Whether the connection is encrypted only because the server insists, so that the server's certificate was not
-   * checked.
-   */
+  /** Whether the connection leaves this machine, and checks no certificate because the settings say nothing about TLS. */
   isUnverified = false;
   readonly #client: DatabaseClient;
   readonly #url: LogUrl;
@@ -119,26 +115,39 @@ export class DatabaseSession {
     return latest;
   }
 
-  /** Connects with TLS if the server insists on it, as libpq does. */
+  /**
+   * Asks for TLS first, unless the settings decide. Falls back to a plain connection only on this machine, and with sslmode=prefer or allow,
+   * which `pg` does not implement. The session's URL names the mode that has worked, so that further connections use it too.
+   */
   static async #connect(server: string, url: LogUrl, application: string): Promise<DatabaseSession> {
-    const withTls = `${server}${server.includes("?") ? "&" : "?"}${unverified}`;
-    const isUnverified = needTls.has(server);
-    const session = new DatabaseSession(isUnverified ? withTls : server, url, application);
-    session.isUnverified = isUnverified;
-    try {
-      await session.#client.connect();
-      return session;
-    } catch (error) {
-      session.close();
-      if (isUnverified) needTls.delete(server);
-      // PgBouncer refuses with the second code.
+    const base = `${server.replace("uselibpqcompat=true", "")}${server.includes("?") ? "&" : "?"}`;
+    const withMode = (mode: string): DatabaseSession => new DatabaseSession(`${base}sslmode=${mode}`, url, application);
+    const parameters = new URLSearchParams(server.split("?")[1]);
+    const mode = parameters.getAll("sslmode").at(-1) || (process.env["PGSSLMODE"] ?? "");
+    const allowsPlain = mode === "prefer" || mode === "allow";
+    const given = new DatabaseSession(allowsPlain ? server.replace(/sslmode=\w+/g, "") : server, url, application);
+    const { host = "", ssl } = given.#client;
+    if (fixedModes.test(mode) || parameters.get("ssl") || (ssl && !allowsPlain)) return given.#connected();
+    // Unix sockets have no TLS.
+    if (host.startsWith("/")) return withMode("disable").#connected();
+    const encrypted = withMode(parameters.has("sslrootcert") ? "verify-full" : "no-verify");
+    encrypted.isUnverified = !allowsPlain && !isLoopback(host);
+    return encrypted.#connected().catch((error: unknown) => {
+      // pg_hba.conf may admit only plain connections. PgBouncer refuses with the second code.
       const isRefused = ["28000", "08P01"].includes(errorStateOf(error));
-      const isTlsConfigured = Boolean(session.#client.ssl || process.env["PGSSLMODE"]) || /[?&]ssl\w*=/.test(server);
-      if (!isRefused || isTlsConfigured) throw error;
-      needTls.add(server);
-      return DatabaseSession.#connect(server, url, application).catch((second: unknown) => {
-        throw errorStateOf(second) === "" ? error : second;
-      });
+      if (encrypted.isUnverified || !(isRefused || /\bSSL\b/.test(troubleOf(error)))) throw error;
+      const plain = withMode("disable");
+      return plain.#connected().catch((second: unknown) => Promise.reject(isRefused ? error : second));
+    });
+  }
+
+  async #connected(): Promise<this> {
+    try {
+      await this.#client.connect();
+      return this;
+    } catch (error) {
+      this.close();
+      throw error;
     }
   }
 
@@ -300,7 +309,7 @@ export class DatabaseSession {
 function weightOf(error: unknown): number {
   if (error instanceof MaceKenError) return 3;
   if (errorStateOf(error) !== "") return 2;
-  return /CERT|UNABLE_TO_VERIFY/.test(String((error as { readonly code?: unknown } | undefined)?.code)) ? 1 : 0;
+  return /certificate|SSL/.test(troubleOf(error)) ? 1 : 0;
 }
 
 /**

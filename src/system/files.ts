@@ -9,9 +9,10 @@ import {
   realpathSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { delay } from "../base/timers-node.ts";
 
@@ -163,4 +164,15 @@ export function isSamePath(one: string, other: string): boolean {
   } catch {
     return false;
   }
+}
+
+export const gitIgnoreName = ".gitignore";
+
+/** Makes git ignore a directory that has a node's state or key, unless it has rules already. Never throws, because a node must start on a full disk too. */
+export function ignoreInGit(directory: string): void {
+  const path = join(directory, gitIgnoreName);
+  try {
+    // A crash may have left the file empty.
+    if (!statSync(path, { throwIfNoEntry: false })?.size) writeFileSync(path, "*\n", { mode: 0o600 });
+  } catch {}
 }

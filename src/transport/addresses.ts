@@ -25,11 +25,6 @@ export function showHostPort({ host, port }: HostPort): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-/** Whether the host can be reached only from this machine. */
-export function isLoopback(host: string): boolean {
-  return host === "localhost" || host === "::1" || /^127(?:\.\d{1,3}){3}$/.test(host);
-}
-
 interface PeerAddress {
   /** Undefined if the peer connects to this node. */
   readonly address: HostPort | undefined;

@@ -52,7 +52,7 @@ test("a directory", async () => {
   utimesSync(join(root, "kept/a-1/.log-1"), 0, 0);
   assert.deepEqual(await kept.list("a-1", ""), []);
   await kept.tidy("a-1");
-  assert.deepEqual(readdirSync(join(root, "kept/a-1")), [".log-2"]);
+  assert.deepEqual(readdirSync(join(root, "kept/a-1")), [".gitignore", ".log-2"]);
   // A volume that is not mounted: nothing is written below its mount point.
   await assert.rejects(openStore(root).put("away", "log-1", new Uint8Array(1)), isCode("MK_ARCHIVE_UNAVAILABLE"));
 });

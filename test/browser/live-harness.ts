@@ -23,7 +23,11 @@ export async function run<S>(app: App<S, {}, any>, data = dataFolder(), port = 0
   const onNote = ({ message }: { message: string }): void => void notes.push(message);
   const { node, url } = await started(app, { name: "shop", data, http: `127.0.0.1:${port}`, onNote });
   const metric = async (name: string): Promise<number> =>
-    Number(new RegExp(`^maceken_${name} (.*)`, "m").exec(await (await fetch(`${url}/metrics`)).text())?.[1]);
+    Number(
+      new RegExp(`^maceken_${name} (.*)`, "m").exec(
+        await (await node.admin(new Request(`${url}/metrics`))).text(),
+      )?.[1],
+    );
   return { node, url, notes, metric };
 }
 

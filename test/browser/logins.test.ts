@@ -40,6 +40,20 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
     await site.reports(`tea: ${unreachable}`);
   });
 
+  test("a logout in one window drops the live answers of the others", async (t) => {
+    const site = await open(t);
+    await site.openWindow();
+    await site.run('void (window.echo = api.desk.echo.live("mine")).subscribe(() => {})');
+    await until("the answer is shown", async () => (await site.run("echo.now().value?.[0]")) === "mine");
+    await site.logIn("ann0");
+    // Without the announcement, the stream would go on for 48 seconds.
+    const valueAtAnnouncement = `new Promise((resolve) => {
+      new BroadcastChannel("maceken login").onmessage = () => setTimeout(() => resolve(String(echo.now().value)));
+      frames[0].changed();
+    })`;
+    assert.equal(await site.run(valueAtAnnouncement), "undefined");
+  });
+
   test("it is also given up when a visible cookie changes, unless that is new or for analytics", async (t) => {
     const site = await open(t);
     await site.logIn("ann1", true);

@@ -130,7 +130,7 @@ test("a first start that is refused leaves the number of parts open", async () =
     assert.deepEqual([code, stderr.match(/MK_\w+/g)], [exitCode.addressInUse, ["MK_ADDRESS_IN_USE"]]);
   }
   taken.close();
-  assert.deepEqual(readdirSync(join(folder.path, "data")), ["maceken.identity"]);
+  assert.deepEqual(readdirSync(join(folder.path, "data")), [".gitignore", "maceken.identity"]);
 });
 
 test("--wait waits for the parent before it, and --drain-calls for the calls of all parts", async () => {

@@ -58,7 +58,7 @@ test("wrong command lines", async () => {
       exitCode.diskFailed,
       /not a directory/,
     ],
-    [[...run, "--http", "192.0.2.1:80"], "MK_LISTEN_FAILED", exitCode.failure, /192\.0\.2\.1:80/],
+    [[...run, "--public", "--http", "192.0.2.1:80"], "MK_LISTEN_FAILED", exitCode.failure, /192\.0\.2\.1:80/],
     [["dev"], "MK_USAGE", exitCode.usage, /APP is missing/],
     [["dev", "bank.ts", "./bank.ts"], "MK_USAGE", exitCode.usage, /two nodes are called bank; .* NAME=\.\/bank\.ts/],
     [["key", "foreign"], "MK_DIRECTORY_FOREIGN", exitCode.failure, /precious\.txt/],

@@ -328,7 +328,8 @@ describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreS
     });
     t.after(() => server.remove());
     await server.run("CREATE ROLE app LOGIN", "CREATE SCHEMA AUTHORIZATION app");
-    const url = `postgres://app@127.0.0.1:${server.port}/postgres?copies=1`;
+    // The node does not recognise this spelling of 127.0.0.1, so it treats the server as remote.
+    const url = `postgres://app@127.1:${server.port}/postgres?copies=1`;
     let log = "";
     server.onOutput((text) => (log += text));
     const node = start(url);

@@ -266,12 +266,14 @@ const shop = app({ version: 1 })
     status: ({ message }) => (see("status", message), 409),
   });
 
+const adminToken = "the-admin-token-of-this-test";
 const start = (options: object = {}): Promise<MaceNode<{ shop: Shop; stock: Stock }>> =>
   startNode({
     app: shop,
     name: "shop",
     data: join(directory, "shop"),
     http: "127.0.0.1:0",
+    adminToken,
     onNote: ({ message }: { readonly message: string }) => {
       if (message === "something") see("onNote");
     },
@@ -449,7 +451,9 @@ test("a node has no context of its own: on its own port, for metrics, and when i
   await Promise.all(
     users.map((whose) => user.run(whose, () => fetch(...post(`http://127.0.0.1:${port}/shop/awaits`, whose)))),
   );
-  await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  await (
+    await fetch(`http://127.0.0.1:${port}/metrics`, { headers: { authorization: `Bearer ${adminToken}` } })
+  ).text();
   assertFound({
     ...Object.fromEntries(Object.keys(table["awaits"]!).map((place) => [place, "none"])),
     authenticate: "none",

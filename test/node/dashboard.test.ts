@@ -118,8 +118,8 @@ test("a port that others can reach needs a token", () => {
   for (const weak of ["", "short", "with blanks in between"])
     assert.throws(() => accessOn(open, weak), { code: "MK_USAGE" });
   // The program that mounts the pages has a login of its own.
-  assert.equal(refusalOf({ host: "shop.example" }, "mounted"), undefined);
-  assert.equal(refusalOf({ "sec-fetch-site": "cross-site" }, "mounted")?.code, "MK_UNAUTHENTICATED");
+  assert.equal(refusalOf({ host: "shop.example" }, "open"), undefined);
+  assert.equal(refusalOf({ "sec-fetch-site": "cross-site" }, "open")?.code, "MK_UNAUTHENTICATED");
 });
 
 test("bad questions are refused, and change nothing", async () => {

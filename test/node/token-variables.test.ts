@@ -1,4 +1,4 @@
-/** Goal: the tokens in the environment protect a node however it is started, or it warns. Method: real nodes in this process. */
+/** Goal: the tokens in the environment protect a node however it is started, and a mounted dashboard too. Method: real nodes in this process. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type GivenNodeOptions, Service, sharedNode, startNode } from "#maceken/index.js";
@@ -48,14 +48,34 @@ test("startNode, its parts and sharedNode take both variables, but an option com
   assert.deepEqual(await observe({ adminToken: own }), [[401, 401, 403, 200], []]);
 });
 
-test("a mounted dashboard warns once that they do not protect it", async () => {
-  const named: string[] = [];
-  await using node = await startNode({
-    app: app({ version: 1 }).keyed("carts/:id", Cart),
-    name: "shop",
-    data: scratchDirectory("token-variables"),
-    onNote: ({ message }) => named.push(...(message.match(/MACEKEN_\w+/g) ?? [])),
-  });
-  for (const _ of [1, 2]) await node.admin(new Request("http://localhost/metrics"));
-  assert.deepEqual(named, ["MACEKEN_ADMIN_TOKEN", "MACEKEN_SUPPORT_TOKEN"]);
+test("a mounted dashboard and its metrics ask for the token, unless the program has its own login", async () => {
+  const statusesWith = async (more: object): Promise<number[]> => {
+    const data = scratchDirectory("token-variables");
+    await using node = await startNode({
+      app: app({ version: 1 }).keyed("carts/:id", Cart),
+      name: "shop",
+      data,
+      ...more,
+    });
+    const ask = async (page: string, token: string, body?: string): Promise<number> => {
+      const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+      const request = new Request(`http://shop.example/admin/${page}`, {
+        headers,
+        ...(body && { method: "POST", body }),
+      });
+      return (await node.admin(request)).status;
+    };
+    const commands = ["", support, admin].map((token) => ask("ask", token, '{"command":"status"}'));
+    return await Promise.all([
+      ...commands,
+      ask("find", "", '{"word":"a"}'),
+      ask("metrics", ""),
+      ask("metrics", admin),
+      ask("readyz", ""),
+    ]);
+  };
+  assert.deepEqual(await statusesWith({}), [401, 401, 200, 401, 401, 200, 200]);
+  assert.deepEqual(await statusesWith({ ownAdminLogin: true }), Array(7).fill(200));
+  assert.deepEqual(await statusesWith({ adminToken: "" }), [...Array(6).fill(401), 200]);
+  assert.deepEqual(await observe({ ownAdminLogin: true }), [[401, 200, 403, 401], []]);
 });

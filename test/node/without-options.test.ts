@@ -51,7 +51,7 @@ test("authenticate and metrics get a second argument that has a default", async 
   const has_counts = (_: unknown, counts: unknown = null) => Number(counts !== null);
   await using node = await start(shop.http({ authenticate }).metrics({ has_counts }));
   assert.equal(await node.post("till/quote"), "1 tea");
-  assert.match(await (await fetch(`${node.url}/metrics`)).text(), /^has_counts.* 1$/m);
+  assert.match(await (await node.node.admin(new Request(`${node.url}/metrics`))).text(), /^has_counts.* 1$/m);
 });
 
 test("the answers of reads are in no file, and a repetition reads again", async () => {

@@ -1,8 +1,12 @@
 /** The real server of a project from the product template, its mails, and visitors who use it over HTTP. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readdirSync, readFileSync, statSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { userEnvironment } from "../docs/product-project.ts";
 import { Started } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
@@ -10,6 +14,16 @@ import { until } from "../lib/until.ts";
 export const password = "correct horse battery";
 export const serverCommand: readonly string[] = ["--import", "maceken/register", "server.ts"];
 export const maceken = "node_modules/maceken/dist/bundle/maceken.js";
+
+const sites: Site[] = [];
+/** Stands for the mail provider. It adds each mail to the output of the site that the path names. */
+const provider = createServer(async (request, response) => {
+  const mail = new URLSearchParams(await text(request).catch(() => ""));
+  const { server } = sites[Number(request.url!.slice(1))]!;
+  if (server) server.stdout += `Mail to ${mail.get("to")}: [${mail.get("subject")}] ${mail.get("text")}\n`;
+  response.end();
+});
+await once(provider.listen(0, "127.0.0.1").unref(), "listening");
 
 export class Site {
   readonly project: string;
@@ -25,7 +39,8 @@ export class Site {
     this.project = project;
     this.localUrl = `http://127.0.0.1:${port}`;
     this.url = url;
-    this.env = { PORT: String(port), SITE_URL: url, LOGIN_SECRET: crypto.randomUUID() };
+    const MAIL_URL = `http://127.0.0.1:${(provider.address() as AddressInfo).port}/${sites.push(this) - 1}`;
+    this.env = { PORT: String(port), SITE_URL: url, LOGIN_SECRET: crypto.randomUUID(), MAIL_URL };
   }
 
   run(args: readonly string[], env: NodeJS.ProcessEnv = {}): Started {

@@ -61,7 +61,12 @@ test("a node that listens on a name is reached at both of its addresses, by peer
   skip,
 }, async (t) => {
   serveName(t, two);
-  const { node } = await started(appOf({ idle: Idle }), { name: "here", listen: "here.test:0", http: "here.test:0" });
+  const { node } = await started(appOf({ idle: Idle }), {
+    name: "here",
+    listen: "here.test:0",
+    http: "here.test:0",
+    public: true,
+  });
   const { listen, http } = node.address;
   assert.deepEqual([listen!.host, http!.host], ["here.test", two[0]]);
   const reached = (): Promise<boolean[]> =>

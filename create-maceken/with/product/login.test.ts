@@ -1,6 +1,9 @@
 // Tests the real server, on a free port and with a temporary data directory.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -8,7 +11,10 @@ import "./build.ts";
 
 const data = mkdtempSync(join(tmpdir(), "product-"));
 const origin = "https://localhost";
-Object.assign(process.env, { DATA: data, HOST: "127.0.0.1", PORT: "0", ADMIN_PORT: "", MAIL_URL: "" });
+const mailProvider = createServer((_request, response) => response.end()).listen(0, "127.0.0.1").unref();
+await once(mailProvider, "listening");
+const MAIL_URL = `http://127.0.0.1:${(mailProvider.address() as AddressInfo).port}`;
+Object.assign(process.env, { DATA: data, HOST: "127.0.0.1", PORT: "0", ADMIN_PORT: "", MAIL_URL });
 Object.assign(process.env, { SITE_URL: origin, LOGIN_SECRET: crypto.randomUUID() });
 const { login, node } = await import("./server.ts");
 after(async () => {

@@ -1,14 +1,14 @@
 // The web server: the node at /api, the login at /auth, and the page.
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { parseArgs } from "node:util";
-import { startNode } from "maceken";
+import { loadEnv, startNode } from "maceken";
 import product from "./app.ts";
 import { readBuiltPage } from "./built-page.ts";
 import { createLogin, type ProductNode } from "./login.ts";
 
-if (existsSync(".env")) process.loadEnvFile();
-const { DATA, HOST = "127.0.0.1", PORT = "3000", ADMIN_PORT, NODE_ENV, SITE_URL, LOGIN_SECRET } = process.env;
+loadEnv();
+const { DATA, HOST = "127.0.0.1", PORT = "3000", ADMIN_PORT, NODE_ENV, SITE_URL, LOGIN_SECRET, MAIL_URL = "" } = process.env;
 // A refused deployment says when you need one of these.
 const { values: flags } = parseArgs({
   options: {
@@ -21,6 +21,10 @@ const siteUrl = SITE_URL || (isDevelopment ? `http://localhost:${PORT}` : "");
 const secret = LOGIN_SECRET || (isDevelopment ? "Everybody knows this secret, so it is only for development." : "");
 if (!/^https?:\/\//.test(siteUrl) || secret.length < 32) {
   console.error("Set SITE_URL to your site's URL, and LOGIN_SECRET to at least 32 random characters. README.md explains both.");
+  process.exit(2);
+}
+if (!isDevelopment && !/^https?:\/\//.test(MAIL_URL.trim())) {
+  console.error("Set MAIL_URL to where mails are posted: people need them to sign up. README.md explains it.");
   process.exit(2);
 }
 if (isDevelopment) await import("./build.ts");

@@ -2,9 +2,9 @@
 // read variables. Arguments: the variable that may name the data directory, the usual directory, and the app's file.
 // Further options go to the check, as in `npm run upgrade:check -- --take-back-from 2`.
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { loadEnv } from "maceken";
 
-if (existsSync(".env")) process.loadEnvFile();
+loadEnv();
 const [variable, usual, file, ...options] = process.argv.slice(2);
 const command = ["upgrade", "--dry-run", "--strict", process.env[variable] || usual, file];
 if (process.env.TAKE_BACK_FROM) command.push("--take-back-from", process.env.TAKE_BACK_FROM);

@@ -35,6 +35,7 @@ import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
+import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 
 /** A snapshot writes a plain object in one step, which blocks the node for seconds if it has a million properties. */
 const snapshotTimeoutMs = 60_000;
@@ -378,17 +379,20 @@ function copyLog(
  */
 function clearPartialLog(disk: Disk, partial: string, also: readonly string[]): void {
   withLogErrors(() => clearUnfinished(disk, partial, also));
-  const left = withLogErrors(() => disk.list(partial)).filter((name) => !name.startsWith("maceken."));
+  const left = withLogErrors(() => disk.list(partial)).filter(
+    (name) => !name.startsWith("maceken.") && name !== gitIgnoreName,
+  );
   if (left.length > 0)
     throw new MaceKenError(
       "MK_DIRECTORY_NOT_EMPTY",
       `${basename(partial)} contains ${left[0]!}, which does not come from a backup`,
     );
+  ignoreInGit(partial);
 }
 
 /** Removes the parts that an interrupted backup has left. Errors: MK_DIRECTORY_NOT_EMPTY if there is anything else. */
 function clearPartialParts(disk: Disk, partial: string): void {
-  const found = withLogErrors(() => disk.list(partial));
+  const found = withLogErrors(() => disk.list(partial)).filter((name) => name !== gitIgnoreName);
   const foreign = found.find((name) => !isOfParts(name));
   if (foreign !== undefined)
     throw new MaceKenError(
@@ -396,4 +400,5 @@ function clearPartialParts(disk: Disk, partial: string): void {
       `${basename(partial)} contains ${foreign}, which does not come from a backup of this node`,
     );
   for (const name of found) withLogErrors(() => removeTree(join(partial, name)));
+  ignoreInGit(partial);
 }

@@ -16,6 +16,7 @@ import type { CommandInput } from "../command/command.ts";
 import { withTarget } from "../command/target-directory.ts";
 import { readMarker } from "./move.ts";
 import { assertWritable } from "./replaced-data.ts";
+import { gitIgnoreName } from "../../system/files.ts";
 
 /** The content of the marker. `markReplaced` changes it before any data are written. */
 const earlyText = "reading the source";
@@ -48,7 +49,7 @@ function isEmptyDirectory(directory: string): boolean {
   const disk = new NodeDisk();
   assertWritable(disk, directory);
   const names = existsSync(directory) ? withLogErrors(() => disk.list(directory)) : [];
-  return names.every((name) => name === "lost+found" || isLockFile(name));
+  return names.every((name) => name === "lost+found" || name === gitIgnoreName || isLockFile(name));
 }
 
 async function isEmptyLog(log: string, name: string): Promise<boolean> {

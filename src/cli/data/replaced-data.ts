@@ -11,6 +11,7 @@ import { identityName } from "../../transport/identity-node.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput } from "../command/command.ts";
 import { finishParts } from "./parts-files.ts";
+import { ignoreInGit } from "../../system/files.ts";
 
 /** Returns the path of --keep-old, or its default. Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE. */
 export function pathOfReplaced({ values, arguments: given }: CommandInput, name: string, disk: Disk): string {
@@ -54,8 +55,9 @@ export function keepReplaced(name: string, old: readonly string[], path: string)
     disk.syncDirectoryNow(dirname(to));
   };
   withLogErrors(() => {
-    if (old.length === 1) return copy(old[0]!, path);
     markUnfinished(disk, path);
+    ignoreInGit(path);
+    if (old.length === 1) return copy(old[0]!, path);
     for (const [index, from] of old.entries()) if (existsSync(from)) copy(from, partDirectory(path, index));
     finishParts(disk, path, name, old.length);
     disk.syncDirectoryNow(dirname(path));

@@ -40,6 +40,7 @@ import { type LogTarget, type TargetDirectory, withTarget, withTargets } from ".
 import { type MovePlan, markReplaced, movedAlready } from "./move.ts";
 import { finishParts, isOfParts } from "./parts-files.ts";
 import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
+import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 
 /** Errors of both methods: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, MK_USAGE, and those of a database. */
 export interface RestoreTarget {
@@ -142,6 +143,7 @@ class DirectoryTarget implements RestoreTarget {
       const old = logDirectories(directory, readParts(directory)?.count ?? 1);
       await move?.confirm({ disk, directory, store: async () => {} }, replaced === undefined ? [] : old);
       if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
+      ignoreInGit(directory);
       withLogErrors(() => {
         markReplaced(disk, directory, move);
         removeTree(join(directory, partsName));
@@ -176,7 +178,9 @@ class DirectoryTarget implements RestoreTarget {
   #pathOfReplaced(): string | undefined {
     const disk = this.#disk;
     const directory = this.#directory;
-    const found = this.#entries().filter((entry) => entry !== "lost+found" && !isLockFile(entry));
+    const found = this.#entries().filter(
+      (entry) => entry !== "lost+found" && entry !== gitIgnoreName && !isLockFile(entry),
+    );
     const parts = readParts(directory);
     if (found.length === 0 || (parts === undefined && isUnfinished(disk, directory))) return undefined;
     const manifest = manifestIfReadable(disk, parts === undefined ? directory : partDirectory(directory, 0));

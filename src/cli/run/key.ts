@@ -15,6 +15,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { logOption } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
 import { withTarget } from "../command/target-directory.ts";
+import { ignoreInGit } from "../../system/files.ts";
 
 export const command: CommandSpec = {
   name: "key",
@@ -80,6 +81,7 @@ export async function nodeKey(path: string): Promise<{ readonly key: string; rea
   const lock = await lockDirectory(directory);
   try {
     if (readManifest(disk, directory) === null) refuseForeignFiles(disk, { path: directory, alsoOurs: [identityName] });
+    ignoreInGit(given);
     const isNew = !existsSync(join(directory, identityName));
     return { key: (await openIdentity(directory, undefined)).fingerprint, isNew };
   } finally {

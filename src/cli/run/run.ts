@@ -31,6 +31,7 @@ export const command: CommandSpec = {
     "A node that should outlive its terminal needs setsid; nohup does not help, because Node.js undoes its setting.",
     "",
     "Without HOST, --http and --admin listen on loopback only. Port 0 picks a free port.",
+    "Beyond loopback, --http needs an app with authenticate, or --public.",
     "--http-keep-alive-ms must be longer than the idle timeout of a load balancer in front of the node, or some requests",
     "get a 502. The default is enough for Google Cloud (600 s), but not for Envoy (an hour).",
     "If MACEKEN_ADMIN_TOKEN is set, the dashboard asks for this token. On any address but loopback, the token is required.",

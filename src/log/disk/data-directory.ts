@@ -34,7 +34,7 @@ export const bootName = "maceken.boot";
  * Files that a directory may contain and still count as empty: those that we create first, and those that file systems
  * put at their root.
  */
-const allowedWhenEmpty = new Set([temporaryName, probeName, ownerName, bootName, "lost+found"]);
+const allowedWhenEmpty = new Set([temporaryName, probeName, ownerName, bootName, ".gitignore", "lost+found"]);
 /** Sockets of processes that use the directory, or used it when they were killed (shared-lock-node.ts). */
 export const lockFilePattern = /^maceken\.lock-(\d+)-(\d+)-[a-z0-9]+(\.new)?$/;
 

@@ -6,6 +6,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { hash53 } from "../../base/hash.ts";
+import { ignoreInGit } from "../../system/files.ts";
 import { processExists, processSpace } from "../../system/processes.ts";
 
 /** Only its owner may read the new directory. Its name begins with `maceken-LABEL-`. The caller removes it. */
@@ -13,6 +14,7 @@ export function makeTemporaryDirectory(parent: string, label: string): string {
   // A process ID means nothing on another machine or in another container, which may share the parent.
   const machine = hash53(Buffer.from(`${hostname()} ${processSpace()}`)).toString(36);
   const directory = mkdtempSync(join(parent, `maceken-${label}-${machine}-${process.pid}-`));
+  ignoreInGit(directory);
   try {
     removeAbandoned(parent, new RegExp(`^maceken-.+-${machine}-(\\d+)-\\w{6}$`));
   } catch {

@@ -75,7 +75,7 @@ export interface MaceNode<S> extends AsyncDisposable {
   readonly fetch: (request: PlatformRequest, native?: unknown) => Promise<PlatformResponse>;
   /** The same for Express, Connect, Fastify, Nest and node:http: `express().use("/api", node.middleware)`. Other requests are passed on to `next`. */
   readonly middleware: Middleware;
-  /** The dashboard and the other pages for operators, to be mounted behind a login of your own, like `fetch` or like `middleware`: `express().use("/admin", login, node.admin)`. */
+  /** The dashboard and the other pages for operators, to be mounted behind a login of your own, like `fetch` or like `middleware`: `express().use("/admin", login, node.admin)`. If the node has `adminToken`, they ask for it, unless `ownAdminLogin` is true. */
   readonly admin: Middleware & ((request: PlatformRequest) => Promise<PlatformResponse>);
   /** Accepts no more requests, sends the answers that are ready, and closes everything, also the `server` that the node was given. After a take-over, it waits until this process has finished its work. Durable state is safe with or without it. */
   stop(): Promise<void>;

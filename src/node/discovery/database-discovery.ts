@@ -12,7 +12,7 @@ import type { LogUrl } from "../../database/log-url.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import { DatabaseSession, type Row } from "../../database/session.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { isLoopback } from "../../transport/addresses.ts";
+import { isLoopback } from "../../base/loopback.ts";
 import { answerMs, hintTableError, makeTable } from "./hint-tables.ts";
 import {
   dialOrder,

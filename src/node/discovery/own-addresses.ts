@@ -1,7 +1,7 @@
 /** The addresses at which other machines may reach this one, and which of them a node publishes. */
 import { isIPv4 } from "node:net";
 import { networkInterfaces } from "node:os";
-import { isLoopback } from "../../transport/addresses.ts";
+import { isLoopback } from "../../base/loopback.ts";
 
 export const maxAddresses = 8;
 

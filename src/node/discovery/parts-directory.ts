@@ -23,7 +23,7 @@ export interface StoredParts {
 export const versionName = "maceken.version";
 
 /** The files that may exist before `maceken.parts` does. `maceken key` creates the key. */
-const allowedBeforeParts = /^(?:lost\+found|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
+const allowedBeforeParts = /^(?:lost\+found|\.gitignore|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
 
 export function partDirectory(directory: string, index: number): string {
   return join(directory, `part-${index}`);

@@ -1,21 +1,24 @@
 /**
  * Access control for the dashboard. A client with the token may see and do everything; without a token, any client on
- * this machine may. Pages of other sites in a browser on this machine may not, even with DNS rebinding. The pages of
+ * this machine may. A proxy on this machine may not, nor may pages of other sites, even with DNS rebinding. The pages of
  * other nodes' dashboards may only search and read histories. A client with the support token may only read histories.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { isLoopback } from "../../transport/addresses.ts";
+import { isLoopback } from "../../base/loopback.ts";
 import { tokenProblem } from "./admin-token.ts";
 
-/** "mounted": the program has a login of its own. "local": the port is on loopback. "closed": it is not, and there is no token. */
-export type AdminAccess = "mounted" | "local" | "closed" | TokenAccess | DevAccess;
+/** "open": the node checks nobody, as behind the program's own login. "local": the port is on loopback. "closed": a token is needed, and there is none. */
+export type AdminAccess = "open" | "local" | "closed" | TokenAccess | DevAccess;
 
 interface TokenAccess {
   readonly token: string;
   readonly supportToken?: string;
 }
+
+/** The headers that proxies add to a request. */
+const proxyHeader = /^(?:forwarded|via|x-forwarded-.*|x-real-ip|(?:x|true)-client-ip|cf-connecting-ip|x-envoy-.*)$/;
 
 /** The routes that answer questions. "/ask" takes every command, and each of the others takes only one. */
 export type QuestionRoute = "/ask" | "/find" | "/history";
@@ -49,6 +52,16 @@ export function accessOn({ host }: HostPort, admin: string | undefined, support?
   });
 }
 
+/** For a mounted dashboard and for /metrics. Undefined if no token is set. An unusable token opens nothing, but does not prevent the start. */
+export function accessWithoutPort(admin: string | undefined, support: string | undefined): AdminAccess | undefined {
+  if (admin === undefined && support === undefined) return undefined;
+  try {
+    return accessOn({ host: "", port: 0 }, admin, support);
+  } catch {
+    return "closed";
+  }
+}
+
 /** Whitespace around the token is ignored. */
 function checkedToken(given: string, what: string): string {
   const token = String(given).trim();
@@ -69,18 +82,20 @@ export function refusalOf(
 ): MaceKenError | undefined {
   if (isFromElsewhere(headers) && !(route !== "/ask" && allowsOrigin(headers, access)))
     return refused("a page of another site may not use the dashboard", "Open the dashboard itself.");
-  if (access === "mounted") return undefined;
+  if (access === "open") return undefined;
   if (access === "closed")
     return refused(
-      "this port can be reached from other machines, so the dashboard needs a token, and the node has none",
-      "Start the node with MACEKEN_ADMIN_TOKEN in its environment, or with --admin on loopback, and use `ssh -L`.",
+      "other machines may reach this page, so it needs a token, and the node has none that is valid",
+      "Start the node with a MACEKEN_ADMIN_TOKEN of at least 16 characters, or with --admin on loopback, and use `ssh -L`.",
     );
   if (access === "local" || isDev(access)) {
     // DNS rebinding: another site can point its own name at this machine, but the browser then still sends that name as
     // Host.
-    if (isLoopback(hostIn(headers.host))) return undefined;
+    const isProxied = Object.keys(headers).some((name) => proxyHeader.test(name));
+    if (isLoopback(hostIn(headers.host)) && !isProxied) return undefined;
+    const stranger = isProxied ? "a request through a proxy" : hostIn(headers.host) || "a request without Host";
     return refused(
-      `without a token the dashboard is only for this machine, and not for ${hostIn(headers.host) || "a request without Host"}`,
+      `without a token the dashboard is only for this machine, and not for ${stranger}`,
       "Open it at http://localhost, or start the node with MACEKEN_ADMIN_TOKEN in its environment.",
     );
   }

@@ -27,6 +27,9 @@ export interface AdminOptions {
   readonly metricsOfParts?: (() => Promise<ReturnType<AdminOptions["metrics"]>>) | undefined;
   /** Answers a question of the dashboard's page with JSON. Errors: those that the page shows. */
   ask(question: unknown): Promise<string>;
+  /** Who may use `node.admin`, and who may read /metrics on the port of the services. Default: everybody. */
+  readonly mountedAccess?: AdminAccess;
+  readonly metricsAccess?: AdminAccess;
   /** Absent unless the program is traced. */
   readonly activeRoute?: ActiveRoute | undefined;
 }
@@ -65,7 +68,7 @@ export class AdminPages {
   }
 
   /**
-   * Handles a request to `node.admin`, which is behind the program's own login. Some frameworks leave the path of the
+   * Handles a request to `node.admin`. Some frameworks leave the path of the
    * mount in the URL, and Next.js removes a slash at its end. So the dashboard is also at `/admin`, and at any other
    * path that a browser opens. `pass`: what to call instead, if the framework has other routes to try.
    */
@@ -74,19 +77,27 @@ export class AdminPages {
     // A program may have a route of that name beside the dashboard. Our clients always say which node they mean.
     const isHistory =
       page === "/history" && exchange.method === "POST" && (pass === undefined || /\?(node=|own$)/.test(exchange.url));
-    if (this.#isPage(page) || isHistory) return this.handle(exchange, "mounted");
+    const { mountedAccess = "open" } = this.#options;
+    if (this.#isPage(page) || isHistory) return this.handle(exchange, mountedAccess, mountedAccess);
     if (pass !== undefined) return pass();
     const isDashboard = page === "/admin" || exchange.headers.accept?.includes("text/html") === true;
     exchange.answer(isDashboard ? this.answer("/", exchange) : nothingAt(pathOf(exchange.url)));
   }
 
+  /** Handles a request for one of the pages of `has` on the port of the services. */
+  besideServices(exchange: HttpExchange): void {
+    this.handle(exchange, "closed", this.#options.metricsAccess);
+  }
+
   /** A framework or a proxy may have put the pages below any path, so only its last part counts. */
-  handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
+  handle(exchange: HttpExchange, access: AdminAccess, metricsAccess: AdminAccess = "open"): void {
     const path = pathOf(exchange.url);
     const page = lastSegment(path);
     if (this.#isPage(page) || page === "/history") this.#routes?.name(exchange, page);
     const { metricsOfParts } = this.#options;
-    if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
+    const refusal = page === "/metrics" && metricsAccess !== "open" && refusalOf(exchange.allHeaders(), metricsAccess);
+    if (refusal) exchange.answer(errorAnswer(refusal, errorFormat));
+    else if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
       void metricsOfParts().then(({ contentType, body }) => exchange.answer(textAnswer(contentType, body)));
     else if (page === "/find" || page === "/history") this.#askAcrossNodes(exchange, access, page);
     else if (page === "/ask" && exchange.method === "POST")

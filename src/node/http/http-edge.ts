@@ -174,8 +174,7 @@ export class HttpEdge implements HttpHandler {
     const { admin } = this.#options;
     const path = pathOf(exchange.url);
     const target = this.#router.find(path, exchange.url);
-    if (target === undefined && mount === undefined && admin?.has(path) === true)
-      return admin.handle(exchange, "closed");
+    if (target === undefined && mount === undefined && admin?.has(path) === true) return admin.besideServices(exchange);
     if (this.#options.document !== undefined && this.#servesDocument(exchange, mount)) return;
     const format = answerFormat(exchange.headers);
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
@@ -220,7 +219,7 @@ export class HttpEdge implements HttpHandler {
     const head: Head = { target, format, caller: undefined, isStandbyRead, trace, effects };
     if (this.#http.authenticate === undefined) return this.#message(exchange, head);
     void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
-      if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
+      if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller }, mount);
       else if (found.refusal !== undefined) exchange.answer(this.#counted(found.refusal));
       else exchange.answer(orComeAgain(exchange, this.#refusal(found.error, format, mayRepeat(exchange.headers))));
     });
@@ -231,11 +230,16 @@ export class HttpEdge implements HttpHandler {
     mount: Mount | undefined,
     target: Route,
     head: () => RequestHead,
+    onNative?: () => void,
   ): Promise<Identified> {
     const asked = this.#router.askedMessage(target);
     if (asked === undefined) return Promise.resolve({ refusal: undefined, error: keyTooLong() });
     // Not enumerable: programs log `asked`, and keep it with the user.
-    if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
+    const get = (): unknown => {
+      onNative?.();
+      return exchange.native;
+    };
+    if (mount !== undefined) Object.defineProperty(asked, "native", onNative ? { get } : { value: exchange.native });
     const makeRequest = (): Request =>
       webRequest(head(), this.#router.canonicalPath(target), target.depth, this.#http.basePath);
     return identify(makeRequest, asked, this.#http.authenticate!, this.#noteAuthenticate);
@@ -291,8 +295,8 @@ export class HttpEdge implements HttpHandler {
     // Keep the head now, because the exchange drops it when the body has been read.
     const { head } = exchange;
     const path = head.url.split("?", 1)[0]!;
-    return (target, query) =>
-      this.#identify(exchange, mount, target, () => ({ ...head, method: "GET", url: path + query }));
+    return (target, query, onNative) =>
+      this.#identify(exchange, mount, target, () => ({ ...head, method: "GET", url: path + query }), onNative);
   }
 
   #readList(exchange: HttpExchange, maxBytes: number, done: (list: readonly unknown[]) => void): void {
@@ -334,11 +338,13 @@ export class HttpEdge implements HttpHandler {
     return this.#router.template(route, this.#options.isKnown?.(route) === true);
   }
 
-  #message(exchange: HttpExchange, head: Head): void {
+  #message(exchange: HttpExchange, head: Head, mount?: Mount): void {
     const { format } = head;
     if (asksForUser(exchange, head.target)) return exchange.answer(userAnswer(head.caller));
     if (isLiveQuestion(exchange) && this.#options.live !== undefined)
-      return this.#withLive(exchange, (live) => live.question(exchange, head.target, head.caller));
+      return this.#withLive(exchange, (live) =>
+        live.question(exchange, head.target, head.caller, this.#identifier(exchange, mount)),
+      );
     try {
       if (exchange.method !== "POST")
         return this.#submit(exchange, head, noKey, queriedArguments(exchange.url, this.limits.maxDepth));

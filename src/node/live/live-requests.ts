@@ -2,9 +2,12 @@
  * Handles the requests for live queries (http-live.ts lists them). Each query of a page is authenticated as if it were
  * its own GET. Loaded with the first such request.
  */
+import { isDeepStrictEqual } from "node:util";
+import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError, releaseTooOld } from "../../base/error.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
+import type { Identified } from "../http/authenticate.ts";
 import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
 import {
   lastEventId,
@@ -14,7 +17,7 @@ import {
   type LiveEdge,
   type LiveHandler,
 } from "../http/http-live.ts";
-import { queriedArguments, type Target } from "../http/http-request.ts";
+import { pathOf, queriedArguments, type Target } from "../http/http-request.ts";
 import { withUserTag } from "../http/page-users.ts";
 import type { NamedService } from "../http/router.ts";
 import type { ListenRequest } from "./listener.ts";
@@ -51,7 +54,8 @@ export class LiveRequests implements LiveHandler {
     this.#listeners.endAll();
   }
 
-  question(exchange: HttpExchange, { service, method }: Target, caller: Caller | undefined): void {
+  question(exchange: HttpExchange, target: Target, caller: Caller | undefined, identify: Identify | undefined): void {
+    const { service, method } = target;
     const giveTicket = (args: readonly unknown[]): void => {
       const headers = ["content-type", "application/json", "cache-control", "no-store"];
       const body = JSON.stringify(this.#tickets.for({ service, method, args: JSON.stringify(args) }));
@@ -63,7 +67,9 @@ export class LiveRequests implements LiveHandler {
       const args = queriedArguments(exchange.url, this.#edge.limits.maxDepth);
       if (exchange.headers.accept === ticketType) return giveTicket(args);
       const [turn, version] = (lastEventId(exchange) ?? "").split(" ");
-      const questions = [{ subscription: { service, method, args: JSON.stringify(args), caller }, version }];
+      const query = exchange.url.slice(pathOf(exchange.url).length);
+      const recheck = identify && recheckOf(exchange, caller!, (onNative) => identify(target, query, onNative));
+      const questions = [{ subscription: { service, method, args: JSON.stringify(args), caller }, version, recheck }];
       this.#begin(exchange, { kind: "single", questions, turn: Number(turn) });
     } catch (error) {
       exchange.answer(orComeAgain(exchange, this.#edge.refusal(error)));
@@ -82,7 +88,7 @@ export class LiveRequests implements LiveHandler {
         });
       const checked = list.map((each) => this.#checked(each));
       const questions = query.has("deltas")
-        ? await Promise.all(checked.map((each) => this.#identified(each, identify)))
+        ? await Promise.all(checked.map((each) => this.#identified(exchange, each, identify)))
         : checked.map(({ version }) => ({ subscription: this.#refusalOfOldPage(), version }));
       this.#requireReady();
       const kind = query.has("poll") ? "poll" : "page";
@@ -119,12 +125,18 @@ export class LiveRequests implements LiveHandler {
   }
 
   async #identified(
+    exchange: HttpExchange,
     { version, ...question }: PageQuestion,
     identify: Identify | undefined,
   ): Promise<ListenRequest["questions"][number]> {
-    const found = await identify?.(question, `?args=${encodeURIComponent(question.args)}`);
-    if (found === undefined || "caller" in found)
-      return { subscription: { ...question, caller: found?.caller }, version };
+    if (identify === undefined) return { subscription: { ...question, caller: undefined }, version };
+    const ask = (onNative?: () => void): Promise<Identified> =>
+      identify(question, `?args=${encodeURIComponent(question.args)}`, onNative);
+    const found = await ask();
+    if ("caller" in found) {
+      const { caller } = found;
+      return { subscription: { ...question, caller }, version, recheck: recheckOf(exchange, caller, ask) };
+    }
     // The page repeats a request that gets 503, but would take the refusal of one query as final.
     if (found.refusal === undefined && found.error.code === "MK_HELD_BACK") throw found.error;
     return {
@@ -140,6 +152,22 @@ export class LiveRequests implements LiveHandler {
       this.#listeners.add(exchange, { ...request, turn: 0, shownTurn: known || 1 });
     else this.#listeners.add(exchange, { ...request, turn: this.#edge.isStandby() ? known : 0 });
   }
+}
+
+/**
+ * Returns a function that asks whether the request still has this caller, with the same rights. A framework's own request says who was
+ * logged in when it came, so an answer that relies on it does not count: only a new request passes the framework's login again.
+ */
+function recheckOf(
+  { context }: HttpExchange,
+  caller: Caller,
+  ask: (onNative: () => void) => Promise<Identified>,
+): () => Promise<boolean> {
+  return async () => {
+    let usesNative = false;
+    const found = await new Promise<Identified>(boundTo(context, (resolve) => resolve(ask(() => (usesNative = true)))));
+    return !usesNative && "caller" in found && isDeepStrictEqual(found.caller, caller);
+  };
 }
 
 function isNamedService(given: unknown): given is NamedService {

@@ -57,7 +57,7 @@ export const nodeOptions = {
   /**
    * Keeps the node's data in a PostgreSQL database instead, so that another machine can go on with them. Needs the package `pg`. The guide says
    * what the database must do. While another process has the node, this one is its standby, and the start takes as long.
-   * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "0.0.0.0:8080" });
+   * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "127.0.0.1:8080" });
    */
   log: option<string>("a string", {
     name: "log",
@@ -68,7 +68,7 @@ export const nodeOptions = {
    * For a keyed app whose node is in several parts: which one this process runs. All parts get the same options, find each other through `data` or `log`,
    * and answer requests for any key. Workers of `node:cluster` share the ports `http` and `admin`. The number of parts belongs to the data: another
    * one is refused (MK_PARTS_DIFFER). `maceken run --parts 8` starts all processes by itself.
-   * @example await startNode({ app: carts, name: "carts", part: "3/8", log: "postgres://db1,db2/app", http: "0.0.0.0:8080" });
+   * @example await startNode({ app: carts, name: "carts", part: "3/8", log: "postgres://db1,db2/app", http: "127.0.0.1:8080" });
    */
   part: option<Part>("a string"),
   /**
@@ -124,11 +124,17 @@ export const nodeOptions = {
     isList: true,
     help: "a peer, and its TLS key; without an address, it connects to this node or is found with --log",
   }),
-  /** `HOST:PORT` where HTTP requests arrive. */
+  /** `HOST:PORT` where HTTP requests arrive. Beyond loopback, the start fails with MK_USAGE unless the app has `authenticate` or `public` is true. */
   http: option<string>("a string", { name: "http", value: "[HOST:]PORT", help: "address for HTTP requests" }),
+  /** True lets an app without `authenticate` serve everybody who reaches `http`: because it is public, or because a gateway or your server checks the callers. */
+  public: option<boolean>("a boolean", {
+    name: "public",
+    help: "let an app without authenticate serve everybody who reaches --http beyond loopback",
+  }),
   /**
-   * `HOST:PORT` for operators: a dashboard, `/metrics`, `/livez` and `/readyz`. Without it, the last three are where `http` is.
-   * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", admin: "127.0.0.1:9090" });
+   * `HOST:PORT` for operators: a dashboard, `/metrics`, `/livez` and `/readyz`. Without it, the last three are where `http` is, and an app with
+   * `authenticate` serves `/metrics` there only with `adminToken`.
+   * @example await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080", admin: "127.0.0.1:9090" });
    */
   admin: option<string>("a string", {
     name: "admin",
@@ -136,23 +142,25 @@ export const nodeOptions = {
     help: "address for the dashboard and, instead of --http, for /metrics, /livez and /readyz",
   }),
   /**
-   * Whoever has it may see and change everything in the dashboard at `admin`: at least 16 characters. Without it, the dashboard is only for
-   * loopback. Default: MACEKEN_ADMIN_TOKEN.
+   * Whoever has it may see and change everything in the dashboard, also in a mounted one: at least 16 characters. Without it, the dashboard at
+   * `admin` is only for loopback, and not for proxies. Default: MACEKEN_ADMIN_TOKEN.
    * @example await startNode({ app, name: "shop", data: "./data", admin: "0.0.0.0:9090", adminToken: process.env.ADMIN_TOKEN! });
    */
   adminToken: option<string>("a string"),
   /**
-   * A second token for `admin`, which opens the histories of keys and nothing else. It needs `adminToken` beside it. Default: likewise MACEKEN_SUPPORT_TOKEN.
+   * A second token, which opens the histories of keys and nothing else. It needs `adminToken` beside it. Default: likewise MACEKEN_SUPPORT_TOKEN.
    * @example
    * const { ADMIN_TOKEN: adminToken, SUPPORT_TOKEN: supportToken } = process.env;
    * await startNode({ app, name: "shop", data: "./data", admin: "0.0.0.0:9090", adminToken, supportToken });
    */
   supportToken: option<string>("a string"),
+  /** True says that the program mounts `node.admin` behind a login of its own, so that it asks for no token. The port `admin` still does. */
+  ownAdminLogin: option<boolean>("a boolean"),
   /**
    * How long an idle HTTP connection is kept. It must be longer than the keep-alive time of a load balancer in front of the node,
    * or some requests get a 502. Default "620 s", enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
    * With `server` there is no default: this sets its `keepAliveTimeout`, which in Node is only 5 s.
-   * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: "65 min" });
+   * @example await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080", httpKeepAliveMs: "65 min" });
    */
   httpKeepAliveMs: option<DurationLike>("a duration", {
     name: "http-keep-alive-ms",
@@ -268,7 +276,7 @@ export const nodeOptions = {
    *
    * Moved classes hardly lengthen the wait, nor do new fields that start as a constant or an empty collection. Differing values, `#private`
    * collections and moved classes with `#private` fields are written object by object. For a million objects that takes seconds, and a note says so.
-   * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", takeOver: true });
+   * @example await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080", takeOver: true });
    */
   takeOver: option<boolean>("a boolean", {
     name: "take-over",
@@ -298,7 +306,7 @@ export const nodeOptions = {
   /**
    * True answers messages that are declared `readOnly` also while this process is a standby (`log`). The header `maceken-age-ms` of an answer says
    * how old the state is.
-   * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "0.0.0.0:8080", standbyReads: true });
+   * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "127.0.0.1:8080", standbyReads: true });
    */
   standbyReads: option<boolean>("a boolean", {
     name: "standby-reads",
@@ -420,6 +428,6 @@ export function validateNodeOptions(options: GivenNodeOptions<unknown>): void {
   validateOptions("the node", options, { app: "anything", ...Object.fromEntries(types) });
   if (options?.server && options.http === undefined)
     throw new MaceKenError("MK_USAGE", "`server` needs `http`, which says where it listens", {
-      remedy: 'Add http: "0.0.0.0:8080", and do not call `listen` yourself. Or leave `server` out.',
+      remedy: 'Add http: "127.0.0.1:8080", and do not call `listen` yourself. Or leave `server` out.',
     });
 }

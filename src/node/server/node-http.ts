@@ -82,7 +82,7 @@ export class NodeHttp {
 
   #handler(of: HttpPort): HttpHandler {
     if (of === "services") return this.#edge;
-    const { access } = this.#options;
+    const { access = "closed" } = this.#options;
     return { handle: (exchange) => this.#admin.handle(exchange, access), isProbe: (url) => this.#admin.isProbe(url) };
   }
 
