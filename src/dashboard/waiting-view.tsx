@@ -363,7 +363,22 @@ export function DeadView({ query }: ViewAddress) {
       {(letters, again) => (
         <Table name="Dead letters" heads={["ID", "Message", "Error", " Tries", ""]}>
           {letters.map(
-            ({ id, at, what, service, args, error, stack = [], attempts, caller, peer, canRetry, retryAt, input }) => (
+            ({
+              id,
+              at,
+              what,
+              service,
+              args,
+              error,
+              errorId,
+              stack = [],
+              attempts,
+              caller,
+              peer,
+              canRetry,
+              retryAt,
+              input,
+            }) => (
               <tr key={id}>
                 <th scope="row" class="id">
                   {idInPart(id)}
@@ -384,6 +399,7 @@ export function DeadView({ query }: ViewAddress) {
                 <td class="error">
                   {shown(formatErrorText(error))}
                   {stack.length > 0 && <div class="frame">{shown(stack[0]!)}</div>}
+                  {errorId !== undefined && <div class="soft">Error ID: {errorId}</div>}
                   {retryAt !== undefined && <div class="soft">Next try: {timeText(retryAt)}</div>}
                 </td>
                 <td class="number">{attempts}</td>

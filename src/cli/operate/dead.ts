@@ -211,8 +211,8 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
   return table(
     ["ID", "AT", "WHAT", "TRIES", "CALLER", "ERROR"],
     letters.map((letter) => {
-      const { at, caller = "-", error } = letter;
-      return [idText(letter), at, letterText(letter, width), triesText(letter), caller, formatErrorText(error)];
+      const { at, caller = "-" } = letter;
+      return [idText(letter), at, letterText(letter, width), triesText(letter), caller, errorText(letter)];
     }),
   );
 }
@@ -278,8 +278,12 @@ function triesText({ attempts, retryAt }: DeadLetterReport): number | string {
   return retryAt === undefined ? attempts : `${attempts}, next at ${retryAt}`;
 }
 
+function errorText({ error, errorId }: DeadLetterReport): string {
+  return formatErrorText(error) + (errorId === undefined ? "" : ` (error ID ${errorId})`);
+}
+
 function formatLetter(letter: InPart<DeadLetterReport>): string {
-  const { at, what, caller, error, stack = [], input } = letter;
-  const thrown = [formatErrorText(error), ...stack].map(visibleLine).join("\n         ");
+  const { at, what, caller, stack = [], input } = letter;
+  const thrown = [errorText(letter), ...stack].map(visibleLine).join("\n         ");
   return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(formatNames(what))}\ntries  ${triesText(letter)}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
 }

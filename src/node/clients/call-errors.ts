@@ -9,6 +9,7 @@ import { callsIn, MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
 import type { PlatformResponse } from "../../service/http-options.ts";
+import type { HideBug } from "../http/hidden-bugs.ts";
 import { errorBody, statusOf } from "../http/http-errors.ts";
 import type { NodeResponse } from "./mace-node.ts";
 
@@ -90,6 +91,16 @@ export function forCaller(thrown: unknown, call: (...args: never[]) => unknown, 
   });
 }
 
+/**
+ * Frameworks send the message of an error that has a status, as that of a held call has. So its text moves into the `cause`.
+ * A failure without a status is the program's own to read and to log.
+ */
+export function forFrameworks(error: unknown, hideBug: HideBug): unknown {
+  if (!(error instanceof MaceKenError) || statusFor(error) === undefined) return error;
+  const hidden = hideBug(error);
+  return hidden === error ? error : Object.defineProperty(hidden, "cause", { value: error, configurable: true });
+}
+
 /** The headers do not say whether the call ran, because the route may have done more than this call. */
 function headersOf(error: CallError, status: number): Record<string, string> {
   return status === 503 && error instanceof MaceKenError ? { "retry-after": "1" } : {};
@@ -119,8 +130,8 @@ function answerTo(error: unknown): ErrorAnswer | undefined {
  * 503 for overload. Throws all other errors again, and those that mean 500, so that the framework logs them. For route handlers of Next.js, and
  * for Fastify's `setErrorHandler`.
  *
- * A mistake in the call itself, such as a misspelt method, means 500. Fastify would send its message, so there it is thrown as the `cause` of an
- * error that says nothing.
+ * A bug means 500, and so does a mistake in the call itself, such as a misspelt method. Fastify would send their messages, so there they are thrown
+ * as the `cause` of an error that says nothing.
  *
  * Without it, Fastify and Nest send the status and only the `message`; for Nest on Express, call `errorMiddleware` in a filter. Hono, and
  * Next.js with `withMaceKen`, send all of the JSON by themselves.
@@ -135,7 +146,7 @@ export function errorResponse(error: unknown, _request?: unknown, reply?: unknow
   const answer = answerTo(error);
   if (answer !== undefined) return new Response(answer.body, { status: answer.status, headers: answer.headers });
   const isInFastify = typeof reply === "object" && reply !== null && "hijack" in reply;
-  throw isInFastify && isMistake(error) ? new Error("Internal Server Error", { cause: error }) : error;
+  throw isInFastify && error instanceof MaceKenError ? new Error("Internal Server Error", { cause: error }) : error;
 }
 
 /**

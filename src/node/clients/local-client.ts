@@ -14,7 +14,8 @@ import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import { callingEffects } from "../effects/effect-context.ts";
 import { validateIdempotencyKey } from "../http/idempotency-key.ts";
 import type { StatusChooser } from "../http/chosen-status.ts";
-import { forCaller } from "./call-errors.ts";
+import type { HideBug } from "../http/hidden-bugs.ts";
+import { forCaller, forFrameworks } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
 import { copyArguments } from "../../turn/state/payload.ts";
@@ -34,6 +35,7 @@ export function localClient(
   options?: CallOptions,
   activeTrace?: () => string | undefined,
   statusOf?: StatusChooser,
+  hideBug?: HideBug,
 ): object {
   const { idempotencyKey, user } = options ?? {};
   const key = idempotencyKey === undefined ? undefined : validateIdempotencyKey(idempotencyKey);
@@ -45,7 +47,7 @@ export function localClient(
   async function fail(error: unknown, context: AsyncContext | undefined): Promise<never> {
     await await undefined;
     throw forCaller(
-      error,
+      hideBug === undefined ? error : forFrameworks(error, hideBug),
       fail,
       enterContext(context, () => statusOf?.(error)),
     );

@@ -3,7 +3,7 @@
  * of it, so a Date becomes its ISO text, and a property that is undefined is left out. Sends nothing.
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { bareRejection, type Rejection, type Outcome } from "../../base/rejection.ts";
 import { errorBody, statusOf } from "./http-errors.ts";
 import { withDoubt } from "../../codec/outcome-bytes.ts";
@@ -198,8 +198,9 @@ function lossOfConverted(value: object, maxDepth: number): string | undefined {
   let converted: unknown;
   try {
     converted = toJSON.call(value);
-  } catch (error) {
-    return ` is ${nameOf(value)}, whose method toJSON threw ${nameAndMessageOf(error)}`;
+  } catch {
+    // The caller gets this text, so it does not quote the bug.
+    return ` is ${nameOf(value)}, whose method toJSON threw an error`;
   }
   if (value instanceof Date) return converted === null ? " is an invalid Date" : undefined;
   return typeof converted === "object" && converted !== null

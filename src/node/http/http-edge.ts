@@ -26,6 +26,7 @@ import { labelOf } from "../watching/service-labels.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
 import { nothingAt, probePaths, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
+import type { HideBug } from "./hidden-bugs.ts";
 import { isTooLarge, BodyMemory } from "./http-body.ts";
 import { refusalStatusOf } from "./http-errors.ts";
 import { identify, webRequest, type Identified } from "./authenticate.ts";
@@ -106,6 +107,8 @@ export interface EdgeOptions {
   /** Absent if the edge serves no live queries. */
   readonly live?: LiveNode | undefined;
   readonly loadLive?: (edge: LiveEdge) => Promise<LiveHandler>;
+  /** Absent in development and in tests, where callers see the texts of bugs. */
+  readonly hideBug?: HideBug | undefined;
   /** Where answers to messages are counted. */
   readonly answers?: AnswerCounts;
   onNote?(note: Note): void;
@@ -284,7 +287,7 @@ export class HttpEdge implements HttpHandler {
       isStandby: () => ageMs?.() !== undefined,
       hasLists: this.#app.kinds.lists.size > 0,
       readList: (exchange, maxBytes, done) => this.#readList(exchange, maxBytes, done),
-      answerOf: (outcome) => outcomeAnswer(outcome, this.#optionsFor(outcome, "json")),
+      answerOf: (outcome) => this.#outcomeAnswer(outcome, "json"),
       refusal: (error) => this.#refusal(error, "json", false),
       onNote,
     };
@@ -445,9 +448,15 @@ export class HttpEdge implements HttpHandler {
 
   /** Backpressure cannot stop the answers of suspended calls and of other parts, so these have a limit here. */
   #answerTo(outcome: Outcome<unknown>, format: BodyFormat, isRepeatable: boolean): HttpAnswer {
-    const answer = outcomeAnswer(outcome, this.#optionsFor(outcome, format), this.limits.maxJsonTextLength);
+    const answer = this.#outcomeAnswer(outcome, format, this.limits.maxJsonTextLength);
     if (answer.body.length < longBodyBytes || this.memory.usedBytes <= 2 * this.limits.maxUnreadBytes) return answer;
     return errorAnswer(droppedAnswer(isRepeatable), this.#answerOptions(format));
+  }
+
+  #outcomeAnswer(outcome: Outcome<unknown>, format: BodyFormat, maxTextLength?: number): HttpAnswer {
+    const options = this.#optionsFor(outcome, format);
+    const hidden = outcome.error instanceof MaceKenError ? this.#options.hideBug?.(outcome.error) : undefined;
+    return hidden === undefined ? outcomeAnswer(outcome, options, maxTextLength) : errorAnswer(hidden, options);
   }
 
   readonly #acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, this.limits.maxDepth);

@@ -10,6 +10,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, defaultBounds, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
+import { errorIdOf } from "../../turn/state/dead-letters.ts";
 import type { DeadLetter } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
@@ -38,6 +39,8 @@ export interface DeadLetterReport {
   readonly error: string;
   /** The error's `code`, if it has one. */
   readonly code?: string;
+  /** The ID that an outside caller has got in place of the error's text. Absent if there is no caller. */
+  readonly errorId?: string;
   /** Where the error was thrown: the lines of its stack. */
   readonly stack?: readonly string[];
   readonly attempts: number;
@@ -256,7 +259,7 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
     ...(peer === undefined ? {} : { peer }),
     attempts,
     ...(letter.code !== undefined && { code: letter.code }),
-    ...(caller === undefined ? {} : { caller }),
+    ...(caller === undefined ? {} : { caller, errorId: errorIdOf(id, at) }),
   };
   if (input.kind === "undelivered") {
     const { kind, node, payload } = input;

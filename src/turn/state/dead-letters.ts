@@ -3,7 +3,9 @@
  * size are limited, with a reserve for owners that have few (owner-shares.ts). An input that cannot become a letter because of that is not lost: it stays where it is, and
  * is tried again later (kernel/waiting/parking.ts).
  */
+import type { ErrorCode } from "../../base/error-codes.ts";
 import { bytesOfError, MaceKenError, messageOf } from "../../base/error.ts";
+import { contentHash } from "../../base/hash.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type DeadInput, nameOfLetter, readLetter, type RefusedShare, separateShares } from "./letter-inputs.ts";
@@ -71,6 +73,27 @@ function separateShareOf({ input }: Letter): string | undefined {
 export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, service: string, error: unknown): void {
   if (!hasRoomForLetter(state, limits, service))
     throw new MaceKenError("MK_DEAD_LETTERS_FULL", `there is no room for one more dead letter: ${messageOf(error)}`);
+}
+
+export const errorIdLength = 12;
+
+/** The ID that the caller of a letter's message gets in place of the error's text (node/http/hidden-bugs.ts). It is not stored. */
+export function errorIdOf(id: number, at: number): string {
+  return contentHash(`${id} ${at}`).slice(0, errorIdLength);
+}
+
+/** The outcome for the callers of an input that has just become the letter `id`. A refusal keeps its own details. */
+export function withErrorId(outcome: Outcome<unknown>, id: number, at: number): Outcome<unknown> {
+  const { error } = outcome;
+  if (!(error instanceof MaceKenError) || (error.code !== "MK_PARKED" && error.code !== "MK_HELD_BACK")) return outcome;
+  const { code, message, remedy, certainlyDidNotRun } = error;
+  const details = { id: errorIdOf(id, at) };
+  return { ok: false, error: new MaceKenError(code as ErrorCode, message, { details, remedy, certainlyDidNotRun }) };
+}
+
+export function errorIdIn({ details }: MaceKenError): string | undefined {
+  const id = (details as { readonly id?: unknown } | null | undefined)?.id;
+  return typeof id === "string" && id.length === errorIdLength && /^[\da-f]+$/.test(id) ? id : undefined;
 }
 
 /** In a turn: stores the letter and counts its size. */
