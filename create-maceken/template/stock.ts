@@ -7,6 +7,7 @@ export class Stock extends Service {
   readonly items = new Map<Item, number>([["apples", 100], ["pears", 50]]);
 
   take(item: Item, count: number): number {
+    if (!Number.isInteger(count) || count < 1) throw new Rejection("order one at least");
     const left = (this.items.get(item) ?? 0) - count;
     if (left < 0) throw new Rejection(`not enough ${item}`); // changes nothing; the caller gets the reason
     this.items.set(item, left);

@@ -14,6 +14,7 @@ const groups: Readonly<Record<string, CommandLoaders>> = {
     key: () => import("./run/key.ts"),
     compile: () => import("./run/compile.ts"),
     openapi: () => import("./run/openapi.ts"),
+    unchecked: () => import("./run/unchecked.ts"),
   },
   "Check it before a deployment": {
     simulate: () => import("./check/simulate.ts"),

@@ -21,7 +21,7 @@ export const runtimeModule = "maceken/runtime";
  */
 export const ownPackage = /^maceken(?:\/|$)/;
 
-export type BundlerOptions = Pick<CompileInput, "typesGone" | "runtimeModule" | "layerModule"> & {
+export type BundlerOptions = Pick<CompileInput, "typesGone" | "readFile" | "runtimeModule" | "layerModule"> & {
   /**
    * The module runs in a development server. Nodes then follow its edits, and check whether its file still exists. Otherwise the
    * output does not say where it was built.

@@ -7,6 +7,7 @@ import { MaceKenError } from "../base/error.ts";
 import { validateOptions } from "../base/options.ts";
 import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bundler.ts";
 import { inlineMap } from "./text/inline-map.ts";
+import { watchedFiles } from "./types/type-files.ts";
 
 interface BuildError {
   text: string;
@@ -17,6 +18,7 @@ interface BuildError {
 interface LoadResult {
   contents?: string;
   loader?: "js";
+  watchFiles?: string[];
   errors?: BuildError[];
 }
 
@@ -77,8 +79,9 @@ export function maceken(options?: Readonly<Record<string, undefined>>): EsbuildP
       onLoad({ filter: /\.[cm]?[jt]sx?$/, namespace: "file" }, async ({ path }) => {
         const source = await readFile(path, "utf8");
         try {
-          const compiled = compileForBundler(path, source);
-          return compiled && { contents: inlineMap(compiled.code, compiled.map, path), loader: "js" };
+          const watchFiles: string[] = [];
+          const compiled = compileForBundler(path, source, { readFile: watchedFiles((file) => watchFiles.push(file)) });
+          return compiled && { contents: inlineMap(compiled.code, compiled.map, path), loader: "js", watchFiles };
         } catch (error) {
           if (!(error instanceof MaceKenError) || error.code !== "MK_COMPILE_FAILED") throw error;
           return { errors: [buildError(error, source)] };

@@ -16,7 +16,10 @@ import { detectFormat } from "./module/detect-format.ts";
 import { classPathOf } from "./text/class-path.ts";
 import { earlierMapOf } from "./text/earlier-map.ts";
 import { withoutGaps } from "./text/map-gaps.ts";
-import { isCompilable } from "./text/module-format.ts";
+import { isCompilable, isTypeScript } from "./text/module-format.ts";
+import { mayHaveServices, readParameterTypes } from "./types/parameter-types.ts";
+import { textOfFile } from "./types/type-files.ts";
+import { parseTyped } from "./types/type-scopes.ts";
 
 interface TransformOptions {
   readonly config: { readonly rootDir: string };
@@ -80,7 +83,7 @@ export function createTransformer(given: JestOptions): Required<Omit<Transformer
   return {
     process(source, path, options) {
       const transformed = load(options.config.rootDir).process!(source, path, inner(options));
-      return compile(transformed, path, options);
+      return compile(transformed, source, path, options);
     },
     async processAsync(source, path, options) {
       const transformer = load(options.config.rootDir);
@@ -88,12 +91,15 @@ export function createTransformer(given: JestOptions): Required<Omit<Transformer
         transformer.processAsync === undefined
           ? transformer.process!(source, path, inner(options))
           : await transformer.processAsync(source, path, inner(options));
-      return compile(transformed, path, options);
+      return compile(transformed, source, path, options);
     },
     getCacheKey(source, path, options) {
       const key = load(options.config.rootDir).getCacheKey?.(source, path, inner(options)) ?? source;
+      // They may come from other files.
+      const types = isTypeScript(path) &&
+        mayHaveServices(source) && [...readParameterTypes(parseTyped(path, source), textOfFile)];
       return createHash("sha1")
-        .update(JSON.stringify([ownHash(), after, key, path, options.supportsStaticESM]))
+        .update(JSON.stringify([ownHash(), after, key, types, path, options.supportsStaticESM]))
         .digest("hex");
     },
   };
@@ -101,6 +107,7 @@ export function createTransformer(given: JestOptions): Required<Omit<Transformer
 
 function compile(
   { code, map }: TransformedSource,
+  typedSource: string,
   filename: string,
   { supportsStaticESM }: TransformOptions,
 ): TransformedSource {
@@ -118,6 +125,7 @@ function compile(
     format,
     classPath: classPathOf(filename),
     typesGone: true,
+    typedSource,
     runtimeModule: format === "module" ? runtimeModule : commonJs,
     requiresRuntime: true,
   });

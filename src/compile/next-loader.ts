@@ -13,9 +13,11 @@ import { afterDirectives, type Node } from "./text/ast.ts";
 import { nearestPackage } from "./text/class-path.ts";
 import { isDependency } from "./text/module-format.ts";
 import { withAnsweredErrors } from "./next-routes.ts";
+import { watchedFiles } from "./types/type-files.ts";
 
 interface LoaderContext {
   readonly resourcePath: string;
+  addDependency(path: string): void;
   callback(error: unknown, code?: string, map?: unknown): void;
 }
 
@@ -55,7 +57,8 @@ export default function load(this: LoaderContext, given: string, map?: unknown):
     // Files with JSX are left to Next.js, whose transforms would no longer see it after this compiler.
     const isLeftOut = !isForMaceken && (filename.endsWith("x") || isForReact(filename));
     const isServed = process.env["NODE_ENV"] !== "production";
-    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule, isServed });
+    const readFile = watchedFiles((file) => this.addDependency(file));
+    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { readFile, layerModule, isServed });
     if (compiled !== undefined)
       return this.callback(
         null,

@@ -10,6 +10,7 @@ import type { CompiledModule } from "./module/compile-module.ts";
 import { avoidingGaps } from "./text/map-gaps.ts";
 import { isTypeScript } from "./text/module-format.ts";
 import { validateOptions } from "../base/options.ts";
+import { watchedFiles } from "./types/type-files.ts";
 
 interface ProcessSettings {
   execArgv: string[];
@@ -73,7 +74,9 @@ export function maceken(options?: Readonly<Record<string, undefined>>): VitePlug
       if (!onServer || filename.startsWith("\0") || !/^(?:(?:t|v)=[\w.]*&?)*$/.test(query)) return undefined;
       if (/\.d\.[cm]?ts$/.test(filename)) return undefined;
       const typesGone = isInVite || !isTypeScript(filename) || isJavaScript(code);
-      const compiled = compileForBundler(filename, code, { typesGone, runtimeModule, isServed });
+      const context = this as { addWatchFile?(path: string): void } | undefined;
+      const readFile = watchedFiles((file) => file !== filename && context?.addWatchFile?.(file));
+      const compiled = compileForBundler(filename, code, { typesGone, readFile, runtimeModule, isServed });
       if (compiled === undefined) return undefined;
       const earlier = process.env["VITEST"] !== undefined && usingHelper.test(code) ? earlierMapIn(this) : undefined;
       const map = compiled.map && earlier ? avoidingGaps(compiled.map, compiled.code, earlier, code) : compiled.map;

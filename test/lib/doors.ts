@@ -110,6 +110,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   service: [
     "app",
+    "argument-types",
     "aspect",
     "cron-expression",
     "direct",
@@ -131,6 +132,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "size",
     "throttled",
     "turn-context",
+    "type-check",
     "words",
   ],
   turn: [

@@ -46,12 +46,15 @@ export interface RegisteredModule {
   readonly comments: () => readonly TextRange[];
   /** A library that is written for MaceKen counts as the program's own code. */
   readonly owner: ModuleOwner;
+  /** `ClassInfo.types` of the classes that have it. */
+  readonly types: ReadonlyMap<Node, string> | undefined;
 }
 
 export class ClassRegistration {
   readonly #state: ModuleState;
   readonly #classPath: string;
   readonly #load: string | undefined;
+  readonly #types: RegisteredModule["types"];
   readonly #volatile: MacekenImports;
   readonly #module: LoweredModule;
   readonly #flatText: FlatText;
@@ -61,10 +64,11 @@ export class ClassRegistration {
   readonly #handledCalls = new Set<Node>();
   #names: ReadonlyMap<Node, ClassName> | undefined;
 
-  constructor(state: ModuleState, { program, classPath, comments, owner, load }: RegisteredModule) {
+  constructor(state: ModuleState, { program, classPath, comments, owner, load, types }: RegisteredModule) {
     this.#state = state;
     this.#classPath = classPath;
     this.#load = load;
+    this.#types = types;
     this.#volatile = importsOf(program, "volatile");
     this.#module = new LoweredModule(program, state.code);
     this.#flatText = new FlatText(state.code, comments);
@@ -97,6 +101,8 @@ export class ClassRegistration {
     if (this.#constants !== undefined) pieces.push(...kindPieces(contents.fields));
     const upgraded = upgradedInfoOf(definition, state.functions[0]!.node);
     if (upgraded !== undefined) pieces.push(`upgraded:${upgraded}`);
+    const types = this.#types?.get(definition);
+    if (types !== undefined) pieces.push(`types:${JSON.stringify(types)}`);
     const info = withNote(pieces, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
     const path = JSON.stringify(name.slice(0, name.lastIndexOf("#")));
     const source = JSON.stringify(`bundled:${note.source}`);

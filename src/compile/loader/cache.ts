@@ -27,9 +27,11 @@ import { checksum } from "../text/checksum.ts";
 export interface CacheEntry {
   readonly format: "module" | "commonjs";
   readonly code: string;
+  /** The other files that the compiler has asked for, by their paths from the module, each with a hash of its text. */
+  readonly typeFiles?: Readonly<Record<string, string>> | undefined;
 }
 
-const magic = "maceken-compiled-2";
+const magic = "maceken-compiled-3";
 const maxEntries = 50_000;
 /**
  * The limit for the V8 code caches of code-cache.ts, which take about a megabyte for each version of MaceKen and of
@@ -55,21 +57,25 @@ export class CompileCache {
     if (bytes === undefined) return undefined;
     const start = bytes.indexOf(10) + 1;
     if (start === 0 || start > 200 || start % 4 !== 0) return undefined;
-    const [name, format, sourceBytes, codeBytes, sum] = bytes.toString("latin1", 0, start - 1).split(" ");
+    const [name, format, sourceBytes, codeBytes, filesBytes, sum] = bytes.toString("latin1", 0, start - 1).split(" ");
     if (name !== magic || (format !== "module" && format !== "commonjs")) return undefined;
     const middle = start + Number(sourceBytes);
-    if (bytes.length !== middle + Number(codeBytes) || Number(sum) !== checksum(bytes, start)) return undefined;
+    const end = middle + Number(codeBytes);
+    if (bytes.length !== end + Number(filesBytes) || Number(sum) !== checksum(bytes, start)) return undefined;
     if (bytes.toString("utf8", start, middle) !== source) return undefined;
+    const typeFiles = end === bytes.length ? undefined : JSON.parse(bytes.toString("utf8", end));
     // Most files of a large program need no barrier. Their code is the source.
-    return { format, code: middle === bytes.length ? source : bytes.toString("utf8", middle) };
+    return { format, code: middle === end ? source : bytes.toString("utf8", middle, end), typeFiles };
   }
 
   /** `key` is a file name. Returns false if nothing could be written. */
-  write(key: string, source: string, { format, code }: CacheEntry): boolean {
+  write(key: string, source: string, { format, code, typeFiles }: CacheEntry): boolean {
     if (this.#isReadOnly) return false;
-    const texts = [Buffer.from(source, "utf8"), Buffer.from(code === source ? "" : code, "utf8")];
+    const texts = [source, code === source ? "" : code, JSON.stringify(typeFiles) ?? ""].map((text) =>
+      Buffer.from(text),
+    );
     const body = Buffer.concat(texts);
-    const head = `${magic} ${format} ${texts[0]!.length} ${texts[1]!.length} ${checksum(body, 0)}`;
+    const head = `${magic} ${format} ${texts.map(({ length }) => length).join(" ")} ${checksum(body, 0)}`;
     // The texts begin at a multiple of four bytes, because the checksum reads words.
     const padded = `${head.padEnd(Math.ceil((head.length + 1) / 4) * 4 - 1)}\n`;
     return this.writeBytes(key, () => Buffer.concat([Buffer.from(padded, "latin1"), body]));

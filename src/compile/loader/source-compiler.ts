@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { basename } from "node:path";
+import { basename, dirname, relative, resolve } from "node:path";
 import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
 import { classPathOf, packageOfModule } from "../text/class-path.ts";
@@ -13,7 +13,8 @@ import { decoratorsOf } from "../text/decorators.ts";
 import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
 import { isMisread } from "../text/source-encoding.ts";
-import type { CompileCache } from "./cache.ts";
+import { textOfFile } from "../types/type-files.ts";
+import type { CacheEntry, CompileCache } from "./cache.ts";
 
 type Compiler = typeof import("./compiler.ts");
 
@@ -74,15 +75,22 @@ export class SourceCompiler {
     // Few modules depend on their source map, and reading it is the slowest step, so first try the key without it.
     const plainKey = keyWith("");
     let mapKey = plainKey;
-    let known = followsMap ? undefined : this.#cache.read(plainKey, source);
+    let known = followsMap ? undefined : this.#cached(plainKey, filename, source);
     if (known === undefined && isOwn) {
       mapKey = keyWith(`${followsMap} ${mapChecksum(filename, source)}`);
-      known = this.#cache.read(mapKey, source);
+      known = this.#cached(mapKey, filename, source);
     }
     if (known !== undefined && (format === undefined || format === known.format)) return known;
     this.#compiler ??= createRequire(import.meta.url)("./compiler.js") as Compiler;
     const { compileModule, detectFormat, explainFormat, inlineMap, withCallsInPlace } = this.#compiler;
     const decided = format ?? detectFormat(filename, source);
+    let typeFiles: Record<string, string> | undefined;
+    const readFile = (path: string): string | undefined => {
+      const text = this.#textOf(path);
+      typeFiles ??= {};
+      typeFiles[relative(dirname(filename), path)] = hashOf(text);
+      return text;
+    };
     let compiled: CompiledModule;
     try {
       compiled = compileModule({
@@ -93,6 +101,7 @@ export class SourceCompiler {
         sourceMap,
         isRetired,
         decorators,
+        readFile,
         // Not the path itself: the cache does not depend on where the program is.
         file: decided === "module" ? "import.meta.url" : "__filename",
         isMisread: isOwn && isMisread(filename, source),
@@ -106,9 +115,24 @@ export class SourceCompiler {
     // Without a change, the link to the earlier map still fits.
     const isSame = code === source && earlier !== undefined;
     const entry = { format: decided, code: isSame ? code : inlineMap(code, map, filename, earlier) };
-    this.#cache.write(followsMap || compiled.usesMap === true ? mapKey : plainKey, source, entry);
+    this.#cache.write(followsMap || compiled.usesMap === true ? mapKey : plainKey, source, { ...entry, typeFiles });
     return entry;
   }
+
+  #cached(key: string, filename: string, source: string): CacheEntry | undefined {
+    const entry = this.#cache.read(key, source);
+    const isCurrent = ([path, hash]: [string, string]): boolean =>
+      hashOf(this.#textOf(resolve(dirname(filename), path))) === hash;
+    return Object.entries(entry?.typeFiles ?? {}).every(isCurrent) ? entry : undefined;
+  }
+
+  #textOf(path: string): string | undefined {
+    return this.#keptSources?.[path] ?? textOfFile(path);
+  }
+}
+
+function hashOf(text: string | undefined): string {
+  return text === undefined ? "" : contentHash(text);
 }
 
 /** Distinguishes most versions of a file, so that they do not evict each other from the cache. */

@@ -1,7 +1,7 @@
 /**
  * Compiles the text of one module: removes types, adds the write barrier, registers every class, and makes a source map
- * back to the text that the user wrote. It caches nothing, and reads no file but the source map beside a bundle.
- * Loaders and bundler plugins build on it.
+ * back to the text that the user wrote. It caches nothing, and reads no files but source maps and those that
+ * declare the types of parameters. Loaders and bundler plugins build on it.
  */
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import MagicString from "magic-string";
@@ -19,6 +19,9 @@ import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-fo
 import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
 import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
 import { warningText } from "../text/warnings.ts";
+import { mayHaveServices, readParameterTypes, typedModuleOf, typesByClass } from "../types/parameter-types.ts";
+import { type ReadFile, textOfFile } from "../types/type-files.ts";
+import { parseTyped, type TypedModule } from "../types/type-scopes.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
 import { moduleLoad } from "./module-load.ts";
@@ -39,6 +42,10 @@ export interface CompileInput {
    * false.
    */
   readonly typesGone?: boolean;
+  /** The text with its types, if `typesGone`. Default: the file's text. */
+  readonly typedSource?: string;
+  /** Reads the files that declare the types of parameters. The result depends on them. Default: from the disk. */
+  readonly readFile?: ReadFile;
   /**
    * The module belongs to an earlier version of the app and is loaded for its suspended functions (retired-module.ts).
    * Default false.
@@ -97,6 +104,8 @@ export function compileModule({
   classPath,
   sourceMap = true,
   typesGone = false,
+  typedSource,
+  readFile = textOfFile,
   isRetired = false,
   isMisread = false,
   decorators,
@@ -153,6 +162,10 @@ export function compileModule({
   const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
   for (const insertion of stampInsertionsOf(parsed.program, script, owner === "program")) edits.close(...insertion);
   const stepError = durable?.stepError;
+  let typed: TypedModule | undefined;
+  if (owner === "program" && mayHaveServices(text))
+    typed = typedModuleOf(filename, text, isSource ? text : typedSource, readFile);
+  const types = typed && typesByClass(readParameterTypes(typed, readFile), parsed.program);
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, offsetInScript, () =>
     writeBarrier(
       {
@@ -164,12 +177,14 @@ export function compileModule({
         ...announced,
         layerModule,
         stepError,
+        types,
         ...parsed,
       },
       edits,
     ),
   );
-  if (isSource && owner === "program") markOptionalParameters(text, filename, parsed.program, edits);
+  if (isSource && owner === "program")
+    markOptionalParameters(text, () => (typed ?? parseTyped(filename, text)).program, parsed.program, edits);
   const loadRuntime =
     barrier.prelude === "" || runtimeModule === undefined
       ? ""

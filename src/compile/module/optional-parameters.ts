@@ -2,7 +2,6 @@
  * Keeps the `?` of optional parameters, which is stripped with the types, as a comment behind the parameter. A start
  * reads it in the function's text, to tell whether stored arguments still fit (service/parameters.ts).
  */
-import { parseSync } from "oxc-parser";
 import { forEachChild, isFunction, keyName, type Node } from "../text/ast.ts";
 import type { Edits } from "../text/edits.ts";
 
@@ -13,12 +12,11 @@ export const optionalMark = "/*?*/";
  */
 const mayHaveOptional = /(?:[(,[]|\*\/|\/\/.*\n)\s*(?:[\w$]+|\{[^{}]*\})\s*\?\s*[:,)]|\?\s*,?\s*\]|\?\s*,/;
 
-/** `source`: the module with its types. `program`: the tree of the text that `edits` changes. */
-export function markOptionalParameters(source: string, filename: string, program: Node, edits: Edits): void {
+/** `source`: the module with its types, whose tree `typed` returns. `program`: the tree of the text that `edits` changes. */
+export function markOptionalParameters(source: string, typed: () => Node, program: Node, edits: Edits): void {
   if (!mayHaveOptional.test(source)) return;
-  const typed = parseSync(filename, source, { lang: filename.endsWith(".tsx") ? "tsx" : "ts" });
   const optional = new Map<string, readonly boolean[]>();
-  eachFunction(typed.program as unknown as Node, "", (key, parameters) => {
+  eachFunction(typed(), "", (key, parameters) => {
     const flags = optionalFlags(parameters);
     if (flags.includes(true)) optional.set(key, flags);
   });

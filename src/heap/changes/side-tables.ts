@@ -127,8 +127,8 @@ function sideMembers(tables: readonly TableEntry[], own: ClassMembers["privates"
       constants.push((object) => void native.set.call(table as WeakMap<object, unknown>, object, how()));
     else if (table instanceof WeakSet && how !== 2) constants.push((object) => void nativeSet.add.call(table, object));
     else {
-      fields.push(fieldOf(name, table, how));
-      watch(table);
+      fields.push(fieldOf(name, table as Table, how));
+      watch(table as Table);
     }
   }
   const revive = (object: object): void => {

@@ -71,6 +71,8 @@ export interface ClassMembers {
   readonly uniform?: readonly string[];
   /** What the initialisers of fields make, as far as their text shows it. */
   readonly kinds?: Readonly<Record<string, ValueKind>>;
+  /** The declared types of the parameters of the class's own methods: `DeclaredTypes` of base/declared-types.ts as JSON. */
+  readonly types?: string;
   /** Whether the class is defined inside a function. */
   readonly local?: true;
   /** The instances hold the contents of values that this codec has encoded (encoded-values.ts). */

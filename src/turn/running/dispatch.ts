@@ -8,7 +8,9 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { type Addressed, requireMessageEntry } from "../../service/message-table.ts";
 import { asyncSchema, invalidArgument, tooManyArguments, unreadableArguments } from "../../service/refusal-texts.ts";
-import type { MessageEntry } from "../../service/messages.ts";
+import type { ServiceClass } from "../../service/messages.ts";
+import { declaredParameters } from "../../service/argument-types.ts";
+import { findTypeIssue } from "../../service/type-check.ts";
 import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
 import { refuseThenable } from "./call-handler.ts";
 import { isLockedOut } from "./exclusive.ts";
@@ -33,7 +35,7 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
   const entry = requireMessageEntry(request, service);
   const type = classOfService(service!);
   requireReadable(request);
-  const args = validate(entry, request);
+  const args = entry.args === undefined ? checkTypes(type, request) : validate(entry.args, request);
   if (entry.guard !== undefined && !holds(heap, entry.guard, service!, request)) {
     switch (entry.otherwise ?? "reject") {
       case "drop":
@@ -75,9 +77,27 @@ function holds(heap: Heap, guard: (service: never) => unknown, service: object, 
   return Boolean(answer);
 }
 
-function validate(entry: MessageEntry, request: RequestMessage): readonly unknown[] {
-  const schemas = entry.args;
-  if (schemas === undefined) return request.args;
+/** Only calls from outside are checked. TypeScript has checked those of services. */
+function checkTypes(type: ServiceClass, request: RequestMessage): readonly unknown[] {
+  const { kind } = request.sender;
+  const declared = kind === "http" || kind === "client" ? declaredParameters(type, request.method) : undefined;
+  let { args } = request;
+  if (declared === undefined) return args;
+  const { items, rest } = declared;
+  if (rest === undefined && args.length > items.length) throw tooManyArguments(request, items.length, args.length);
+  for (let i = 0; i < Math.max(items.length, args.length); i++) {
+    const issue = findTypeIssue(items[i] ?? rest!, args[i]);
+    if (issue === undefined) continue;
+    // JSON has no undefined, so null stands for an optional argument that is left out.
+    if (args[i] !== null || findTypeIssue(items[i] ?? rest!, undefined) !== undefined)
+      throw invalid(request, i, [issue]);
+    if (args === request.args) args = [...args];
+    (args as unknown[])[i] = undefined;
+  }
+  return args;
+}
+
+function validate(schemas: readonly StandardSchemaV1[], request: RequestMessage): readonly unknown[] {
   if (request.args.length > schemas.length) throw tooManyArguments(request, schemas.length, request.args.length);
   const args: unknown[] = [];
   for (let i = 0; i < schemas.length; i++) {
