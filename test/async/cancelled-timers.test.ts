@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, type DurableEvent, type Messages, Service } from "#maceken/index.js";
 import { TestWorld } from "../lib/test-world.ts";
+import type { Unchecked } from "../lib/unchecked.ts";
 
 const napMs = 5_000;
 let inModule: PromiseLike<unknown>;
@@ -39,7 +40,7 @@ class Worker extends Service {
   wakes = 0;
   results: unknown[] = [];
 
-  start(job: "hides", form: Form): void {
+  start(job: Unchecked<"hides">, form: Form): void {
     this.job = this[job](form);
   }
   stop(): void {

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { app, direct, effect, Rejection, type Reply, Service } from "#maceken/index.js";
 import type { SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
 import { systemOf } from "#maceken/testing/system-under-test.js";
+import type { Unchecked } from "../lib/unchecked.ts";
 
 let isRepaired = false;
 
@@ -40,7 +41,7 @@ class Till extends Service<typeof effects> {
   open(): void {
     direct(Account, this.id, "a").add(0);
   }
-  async run(form: "byId"): Promise<void> {
+  async run(form: Unchecked<"byId">): Promise<void> {
     await this[form]();
   }
   charge(): Reply<string> {

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { app, effect, MaceKenError, Rejection, Service } from "#maceken/index.js";
 import { listenToWrites } from "#maceken/heap/changes/barrier.js";
 import { TestWorld } from "../lib/test-world.ts";
+import type { Unchecked } from "../lib/unchecked.ts";
 
 const effects = { send: effect(async () => {}) };
 type Fault = "bug" | "effect" | "rejection" | "limit";
@@ -17,7 +18,7 @@ class Batch extends Service<typeof effects> {
   job: Promise<unknown> | undefined;
   readonly failing = this.turn.event();
 
-  start(form: "cancelled", fault: Fault): void {
+  start(form: Unchecked<"cancelled">, fault: Fault): void {
     this.job = this.run(form, fault);
   }
   stop(): void {
@@ -26,7 +27,7 @@ class Batch extends Service<typeof effects> {
   fail(): void {
     this.failing.resolve();
   }
-  async run(form: "cancelled", fault: Fault): Promise<void> {
+  async run(form: Unchecked<"cancelled">, fault: Fault): Promise<void> {
     try {
       await this[form](fault);
     } catch {

@@ -2,6 +2,7 @@
  * The types of parameters reach the node with the loader and with each plugin, also from a file that is imported only for its
  * types, and an edit of that file counts although the module itself is cached.
  */
+// @ts-nocheck
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -136,7 +136,7 @@ for (const how of ["all", "slow"] as const)
       system,
       fake,
     }) => {
-      await reader.start(how, Infinity);
+      await reader.start(how, Number.MAX_SAFE_INTEGER);
       await system.advance(100);
       assert.equal(fake.open, 1);
       await reader[end]();

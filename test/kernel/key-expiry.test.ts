@@ -103,7 +103,7 @@ class Payouts extends Service {
   static readonly messages: Messages<Payouts> = { pay: true, payLater: true };
   paid = 0;
 
-  pay(): number {
+  pay(_which?: string): number {
     if (bug !== undefined) throw new Error(bug);
     return ++this.paid;
   }

@@ -55,7 +55,7 @@ class Order extends Service {
   place(how: string) {
     this.job = this.pay(how);
   }
-  cancel() {
+  cancel(_how?: string) {
     this.turn.cancel(this.job);
   }
   erase() {

@@ -9,11 +9,12 @@ import { startSystem } from "#maceken/testing/testing.js";
 import fc from "../lib/fast-check.ts";
 import { seed as firstSeed } from "../lib/seed.ts";
 import { outcomeOf } from "../keys/desk.ts";
+import type { Unchecked } from "../lib/unchecked.ts";
 
 type Order = null | boolean | number | string;
 interface Fields {
   readonly tags: readonly string[];
-  readonly rank: Order;
+  readonly rank: Unchecked<Order>;
 }
 type Key = Fields & { readonly owner: string; readonly id: string };
 type Entry = (key: Key) => { group: [string]; order: Order; row: string }[];

@@ -7,6 +7,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { limitBatches } from "../lib/batch-size.ts";
 import { KernelOnFiles, type RequestOptions } from "../lib/kernel-on-files.ts";
+import type { Unchecked } from "../lib/unchecked.ts";
 
 export interface Fields {
   readonly tags: readonly string[];
@@ -121,11 +122,11 @@ class Card extends Service {
   constructor(_deck: string, _id: string) {
     super();
   }
-  set(fields: Fields) {
+  set(fields: Unchecked<Fields>) {
     Object.assign(this, fields);
     return "done";
   }
-  setAndRead(fields: Fields, query: Query): object {
+  setAndRead(fields: Unchecked<Fields>, query: Query): object {
     this.set(fields);
     return read("own", query);
   }

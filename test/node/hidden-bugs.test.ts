@@ -2,6 +2,7 @@
  * In production, an outside caller gets a bug's code and an ID, and the log and the dead letter have the text under that ID.
  * Every way to a caller is tried with a bug whose text has a secret.
  */
+// @ts-nocheck
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, client, effect, errorResponse, ref, Rejection, Service } from "maceken";

@@ -2,6 +2,7 @@
  * Calls from outside are checked against the declared types of a message's parameters. Each case is a type with values that fit
  * it and values that do not. Modules are written as text, so that the loader compiles them with their imports.
  */
+// @ts-nocheck
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, client, ref, Service } from "maceken";

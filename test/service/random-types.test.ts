@@ -2,6 +2,7 @@
  * The checks that the compiler derives agree with other code on random types. Each type exists three times: as TypeScript, as a
  * generator of fast-check, and as a schema of Zod. Generated values must pass, and Zod judges those that are then damaged.
  */
+// @ts-nocheck
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app } from "maceken";

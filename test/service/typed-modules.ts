@@ -1,4 +1,5 @@
 /** Loads services whose TypeScript a test has written as text. */
+// @ts-nocheck
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";

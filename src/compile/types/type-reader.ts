@@ -5,7 +5,7 @@
 import type { Keyword, TypeRef } from "../../base/declared-types.ts";
 import { keyName, type Node, shortText } from "../text/ast.ts";
 import type { Declared, NameSpace, Scope, TypeScopes } from "./type-scopes.ts";
-import { type Property, TypeTable } from "./type-table.ts";
+import { type PropertyType, TypeTable } from "./type-table.ts";
 
 const keywords: Readonly<Record<string, Keyword>> = {
   TSStringKeyword: "string",
@@ -118,7 +118,7 @@ export class TypeReader {
   }
 
   #ofMembers(members: readonly Node[], scope: Scope): TypeRef | undefined {
-    const properties: Property[] = [];
+    const properties: PropertyType[] = [];
     const rests: TypeRef[] = [];
     let symbol: Node | undefined;
     for (const member of members) {
@@ -250,7 +250,7 @@ export class TypeReader {
   }
 
   /** A member that is computed may be a flag, which callers combine. So it takes every number. */
-  #enumMembers(declaration: Node, scope: Scope): Property[] {
+  #enumMembers(declaration: Node, scope: Scope): PropertyType[] {
     let previous: unknown = -1;
     return (declaration["body"].members as Node[]).map(({ id, initializer }) => {
       const value = initializer ? literalOf(initializer) : typeof previous === "number" ? previous + 1 : undefined;

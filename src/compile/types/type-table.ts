@@ -1,7 +1,7 @@
 /** The table of one class's types (base/declared-types.ts), and TypeScript's operators on them. Reads no syntax. */
 import type { TypeEntry, TypeRef } from "../../base/declared-types.ts";
 
-export type Property = readonly [name: string, type: TypeRef];
+export type PropertyType = readonly [name: string, type: TypeRef];
 
 /** An intersection of unions has as many members as their product. */
 const maxMembers = 1000;
@@ -45,7 +45,7 @@ export class TypeTable {
   }
 
   /** Of two properties with one name, the later one counts. */
-  record(properties: readonly Property[], rest?: TypeRef): TypeRef {
+  record(properties: readonly PropertyType[], rest?: TypeRef): TypeRef {
     const byName = new Map(properties);
     return this.add({ kind: "record", names: [...byName.keys()], items: [...byName.values()], rest });
   }
@@ -80,7 +80,7 @@ export class TypeTable {
     return entries.every((entry) => entry?.kind === "literal") ? entries.map(({ value }) => String(value)) : undefined;
   }
 
-  partsOf(type: TypeRef): { readonly properties: Property[]; readonly rest: TypeRef | undefined } | undefined {
+  partsOf(type: TypeRef): { readonly properties: PropertyType[]; readonly rest: TypeRef | undefined } | undefined {
     const entry = this.entryOf(type);
     if (entry?.kind !== "record") return undefined;
     return { properties: entry.names.map((name, at) => [name, entry.items[at]!]), rest: entry.rest };
@@ -90,7 +90,7 @@ export class TypeTable {
   mapProperties(type: TypeRef, change: (type: TypeRef) => TypeRef): TypeRef | undefined {
     return this.distribute(type, (member) => {
       const { properties, rest } = this.partsOf(member) ?? {};
-      const changed = properties?.map(([name, each]): Property => [name, change(each)]);
+      const changed = properties?.map(([name, each]): PropertyType => [name, change(each)]);
       return changed && this.record(changed, rest === undefined ? rest : change(rest));
     });
   }
@@ -135,7 +135,7 @@ export class TypeTable {
     const [a, b] = [this.partsOf(first), this.partsOf(second)];
     if (a === undefined || b === undefined) return undefined;
     const earlier = new Map(a.properties);
-    const later = b.properties.map(([name, type]): Property => {
+    const later = b.properties.map(([name, type]): PropertyType => {
       const isExact = isOverride || (earlier.get(name) ?? type) === type;
       return [name, isExact ? type : this.unread("an intersection of two properties", type)];
     });

@@ -11,6 +11,7 @@ import { seed } from "../../lib/seed.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { compareCancelledPlan } from "./compare-plan.ts";
 import { joinKinds } from "./plan.ts";
+import type { Unchecked } from "../../lib/unchecked.ts";
 
 type Kind = (typeof joinKinds)[number];
 const key = "crews.--1";
@@ -49,11 +50,11 @@ class Crew extends Service<typeof effects> {
   constructor(_id: string) {
     super();
   }
-  start(job: "direct", kind: Kind): void {
+  start(job: Unchecked<"direct">, kind: Kind): void {
     this.job = this[job](kind);
     void this.watch("job", this.job);
   }
-  startAndStop(job: "direct", kind: Kind): void {
+  startAndStop(job: Unchecked<"direct">, kind: Kind): void {
     this.start(job, kind);
     this.stop();
   }

@@ -3,6 +3,7 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Bounds, type List, list, type Messages, Service } from "#maceken/index.js";
 import { sleeperTag } from "#maceken/turn/sorted/sleeper-format.js";
 import { KernelOnFiles, type KernelSetting } from "../../lib/kernel-on-files.ts";
+import type { Unchecked } from "../../lib/unchecked.ts";
 
 export type Order = null | boolean | number | string;
 export interface Fields {
@@ -84,7 +85,7 @@ export class Item extends Service {
     this.owner = owner;
     this.id = id;
   }
-  set({ tags, rank }: Fields) {
+  set({ tags, rank }: Unchecked<Fields>) {
     this.tags = tags;
     this.rank = rank;
   }
