@@ -30,14 +30,14 @@ function newGate(): {
 
 it("of several methods the oldest runs whose guard holds; the others keep waiting, over an unclean stop too", () => {
   const { a, ask, call } = newGate();
-  for (const [i, method] of ["left", "right", "left", "right"].entries()) ask(method, [i], { key: `${i}` });
+  for (const [i, method] of ["left", "right", "left", "right"].entries()) ask(method, [`${i}`], { key: `${i}` });
   call("open", false, true);
   assert.deepEqual(a.service<Gate>(service).went, ["right 1", "right 3"]);
-  ask("right", [4], { key: "4" });
+  ask("right", ["4"], { key: "4" });
   a.restart();
   assert.equal(a.kernel.state.deferred.size, 2);
   call("open", false, false);
-  ask("right", [5], { key: "5" });
+  ask("right", ["5"], { key: "5" });
   call("open", true, true);
   assert.deepEqual(a.service<Gate>(service).went, ["right 1", "right 3", "right 4", "left 0", "left 2", "right 5"]);
   assert.equal(a.kernel.state.deferred.size, 0);

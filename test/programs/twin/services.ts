@@ -109,7 +109,7 @@ class Member extends Service<typeof effects> {
 
   // ---- messages
 
-  call(call: Call): Result {
+  call(call: Call, _body?: Script): Result {
     if (call.nonce === undefined) outside.stage.begins(call.turn);
     // A key that this turn has made is gone when the turn is undone, with its volatile fields.
     if (this instanceof Task && this.bornAt !== this.turn.now()) outside.stage.entersVolatile();
@@ -118,11 +118,11 @@ class Member extends Service<typeof effects> {
     return interpret(this.hostOf(call), call);
   }
 
-  make(call: Call): Result {
+  make(call: Call, _body?: Script): Result {
     return this.call(call);
   }
 
-  read(call: Call): Result {
+  read(call: Call, _body?: Script): Result {
     return this.call(call);
   }
 
@@ -138,7 +138,7 @@ class Member extends Service<typeof effects> {
     }
   }
 
-  ask(call: Call): unknown {
+  ask(call: Call, _body?: Script): unknown {
     const result = this.call(call);
     if (this.data.isGone) return result;
     const reply = this.turn.event<Result>();
