@@ -5,6 +5,7 @@
 import { MaceKenError } from "../base/error.ts";
 import type { Rejection } from "../base/rejection.ts";
 import { type OptionTypes, validateOptions } from "../base/options.ts";
+import type { NodeClient } from "./node-client.ts";
 import type { Identity } from "./turn-context.ts";
 
 /** The platform's Request and Response, if their types are available: the folders without I/O are compiled without them. */
@@ -59,7 +60,7 @@ export interface AskedMessage<Native = any> {
  *   basePath: "/api",
  * });
  */
-export interface HttpOptions<U> {
+export interface HttpOptions<U, S = any> {
   /**
    * Returns the user who sends the request: a name, or an object with an `id`. Handlers get it as `this.turn.sender.user`. A request without a user
    * (undefined) is refused with 401, and a Response is sent as it is. Called before the body is read, so `request` has none. `asked` says which message
@@ -80,6 +81,25 @@ export interface HttpOptions<U> {
    */
   authenticate?:
     | { method(request: PlatformRequest, asked: AskedMessage): Caller<U> | Promise<Caller<U>> }["method"]
+    | undefined;
+  /**
+   * Answers the requests that no message has, such as webhooks and downloads. **`authenticate` is not called for them**, so each route
+   * checks its caller itself. `node.client` calls services as the program, and reaches messages with `from: "program"` too.
+   *
+   * The body is a stream of the raw bytes, with the limits of all bodies. If the function throws the error of a call, the caller gets its
+   * status, and for any other error 500.
+   * @example
+   * app({ version: 1 })
+   *   .service("bank", () => new Bank())
+   *   .http({
+   *     fetch: async (request, node) =>
+   *       new URL(request.url).pathname === "/balance.txt"
+   *         ? new Response(String(await node.client("bank").balance("ann")))
+   *         : new Response(null, { status: 404 }),
+   *   });
+   */
+  fetch?:
+    | { method(request: PlatformRequest, node: NodeClient<S>): PlatformResponse | Promise<PlatformResponse> }["method"]
     | undefined;
   /** The HTTP status with which a Rejection is answered, from 400 to 599, also by a framework whose route has called a client. Default 409. */
   status?: { method(rejection: Rejection): number }["method"] | undefined;
@@ -134,6 +154,7 @@ const openApiTypes: OptionTypes<OpenApiOptions> = {
 
 const httpOptionTypes: OptionTypes<HttpOptions<unknown>> = {
   authenticate: "a function",
+  fetch: "a function",
   status: "a function",
   basePath: "a string",
   exactPaths: "a boolean",

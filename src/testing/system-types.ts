@@ -6,7 +6,7 @@ import type { PlatformRequest, PlatformResponse } from "../service/http-options.
 import type { ByKey, KindNames, ServiceIn } from "../service/kind-types.ts";
 import type { Client, MethodName } from "../service/messages.ts";
 import type { EffectArgs, EffectContext, Yielded, EffectResult } from "../service/turn-context.ts";
-import type { CallOptions } from "../node/clients/mace-node.ts";
+import type { CallOptions } from "../service/node-client.ts";
 
 export type AnyApp = App<any, any, any, any>;
 /** The apps of a system, by the names of their nodes. */

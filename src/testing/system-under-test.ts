@@ -38,7 +38,7 @@ import { ThrownErrors } from "./thrown-errors.ts";
 import { WatchedWorld } from "./watched-world.ts";
 import { type Next, whatIsNext } from "./what-is-next.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
-import type { CallOptions } from "../node/clients/mace-node.ts";
+import type { CallOptions } from "../service/node-client.ts";
 
 export interface SystemSettings {
   readonly effects?: Readonly<Record<string, NodeFakes | undefined>>;

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { createHmac, generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { request as requestTls, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -22,15 +23,12 @@ import { type Anything, appOf, folder, moduleOf } from "./recipe-modules.ts";
 
 test("a payment that the provider reports again, after a crash too, counts once", async () => {
   process.env["WEBHOOK_SECRET"] = "secret";
-  const { webhook } = await moduleOf("webhook/webhook");
   await using system = await startSystem({ shop: await appOf("webhook/shop") });
-  const node = { client: (service: string, options: object) => system.client(`shop/${service}`, options) };
   const body = JSON.stringify({ id: "event 1", order: "17", cents: 500 });
   const signature = createHmac("sha256", "secret").update(body).digest("hex");
   const tell = async (signed: string): Promise<number> => {
     const headers = { "x-signature": signed };
-    return ((await webhook(new Request("http://shop/webhook", { method: "POST", body, headers }), node)) as Response)
-      .status;
+    return (await system.fetch("shop", new Request("http://shop/webhook", { method: "POST", body, headers }))).status;
   };
   assert.equal(await tell(signature), 200);
   system.crash("shop");
@@ -39,6 +37,40 @@ test("a payment that the provider reports again, after a crash too, counts once"
   assert.equal(await tell(signature.replace(/^./, (digit) => (digit === "0" ? "1" : "0"))), 400);
   assert.equal(await tell("no signature"), 400);
   assert.deepEqual([...system.read("shop/orders").paid], [["17", 500]]);
+});
+
+test("a file is served by its secret link, after a restart too, and is removed with its key", async () => {
+  const files = (process.env["FILES"] = join(folder, "pdfs"));
+  const { node, url, restart } = await started<Anything>(await appOf("files/invoices"), {
+    http: `127.0.0.1:${(await freePorts(1))[0]}`,
+  });
+  const link = await (node.client("invoices") as Anything)("a/1").issue("5 euros");
+  const restarted: Anything = await restart();
+  const response = await fetch(url + link);
+  assert.deepEqual(
+    [response.headers.get("content-type"), await response.text()],
+    ["application/pdf", "%PDF-1.7 5 euros"],
+  );
+  for (const wrong of [`${link}0`, link.replace("1/", "2/"), "/pdf"])
+    assert.equal((await fetch(url + wrong)).status, 404);
+  await restarted.client("invoices")("a/1").remove();
+  assert.deepEqual([(await fetch(url + link)).status, readdirSync(files)], [404, []]);
+});
+
+test("numbers have no gap after a refusal, and none is repeated after a restore", async () => {
+  await using system = await startSystem({ a: await appOf("gapless-numbers/billing") });
+  const tenant = (system.client("a/tenants") as Anything)("acme");
+  assert.equal(await tenant.issue(100), 1);
+  await assert.rejects(tenant.issue(0), /needs an amount/);
+  const backup = system.backup("a");
+  assert.equal(await tenant.issue(200), 2);
+  await system.restore("a", backup);
+  await assert.rejects(tenant.issue(300), /restore has lost/);
+  await assert.rejects(tenant.enter(3, 200), /next number is 2/);
+  await tenant.enter(2, 200);
+  await tenant.reopen();
+  assert.equal(await tenant.issue(300), 3);
+  assert.equal(await (system.client("a/invoices") as Anything)("acme", "2").total(), 200);
 });
 
 test("work that is cancelled, or takes too long, gives back what it holds", async () => {

@@ -123,6 +123,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "refusal-texts",
     "messages",
     "metric-options",
+    "node-client",
     "note",
     "parameters",
     "ref",

@@ -19,7 +19,7 @@ import { forCaller, forFrameworks } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
 import { copyArguments } from "../../turn/state/payload.ts";
-import type { CallOptions } from "./mace-node.ts";
+import type { CallOptions } from "../../service/node-client.ts";
 
 const callOptionTypes: OptionTypes<CallOptions> = { idempotencyKey: "a string", user: "anything" };
 

@@ -4,7 +4,7 @@ import { asksToRepeat } from "../../codec/outcome-bytes.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
-import type { HttpAnswer, RequestHead } from "./http-exchange.ts";
+import { headersOf, type HttpAnswer, type RequestHead } from "./http-exchange.ts";
 import { callerOf } from "./user.ts";
 import { pathOf, withoutOrigin } from "./http-request.ts";
 import { challenge } from "./http-answer.ts";
@@ -40,7 +40,7 @@ export async function identify(
 }
 
 /** Also true for the Response of another library or realm. Response.error() has no status, so it cannot be sent. */
-function isResponse(found: unknown): found is Response {
+export function isResponse(found: unknown): found is Response {
   return Object.prototype.toString.call(found) === "[object Response]" && (found as Response).status > 0;
 }
 
@@ -48,16 +48,10 @@ function refused(code: "MK_UNAUTHENTICATED" | "MK_HANDLER_FAILED" | "MK_HELD_BAC
   return { refusal: undefined, error: new MaceKenError(code, message) };
 }
 
-/** Hop-by-hop headers and the length, which belong to the connection on which the program got the Response. */
-const ofConnection: ReadonlySet<string> = new Set(["connection", "content-length", "keep-alive", "transfer-encoding"]);
-
 /** A Response that the program made, or got from another server. */
 async function answerOf(response: Response): Promise<HttpAnswer> {
   const body = Buffer.from(await response.arrayBuffer());
-  const isFetched = response.url !== "";
-  const headers = [...response.headers].filter(
-    ([name]) => !ofConnection.has(name) && !(isFetched && name === "content-encoding"),
-  );
+  const headers = headersOf(response).filter(([name]) => name !== "content-length");
   if (response.status === 401 && !response.headers.has("www-authenticate")) headers.push(challenge);
   return { status: response.status, headers: headers.flat(), body };
 }

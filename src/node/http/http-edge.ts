@@ -66,6 +66,7 @@ import {
   type RequestKey,
   noKey,
 } from "./http-request.ts";
+import type { RunRoute } from "./own-routes.ts";
 import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 import { Router, type Route } from "./router.ts";
@@ -109,6 +110,8 @@ export interface EdgeOptions {
   readonly loadLive?: (edge: LiveEdge) => Promise<LiveHandler>;
   /** Absent in development and in tests, where callers see the texts of bugs. */
   readonly hideBug?: HideBug | undefined;
+  /** Absent unless the app has `fetch`. */
+  readonly runRoute?: RunRoute | undefined;
   /** Where answers to messages are counted. */
   readonly answers?: AnswerCounts;
   onNote?(note: Note): void;
@@ -182,6 +185,10 @@ export class HttpEdge implements HttpHandler {
     const format = answerFormat(exchange.headers);
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
     const isForUser = target !== undefined && asksForUser(exchange, target);
+    // `client()` sends only messages, so it keeps the node's own errors.
+    const mayBeRoute = this.#options.runRoute !== undefined && !isPage && !isForUser && format === "json";
+    if (mayBeRoute && (target === undefined || this.#options.missing!(target) !== undefined))
+      return this.#route(exchange, mount);
     if (!isPage && !isForUser && (exchange.method !== "POST" || mount?.pass !== undefined)) {
       const kind = target === undefined ? "unknown" : (this.#options.kindOf?.(target) ?? "writes");
       const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
@@ -246,6 +253,18 @@ export class HttpEdge implements HttpHandler {
     const makeRequest = (): Request =>
       webRequest(head(), this.#router.canonicalPath(target), target.depth, this.#http.basePath);
     return identify(makeRequest, asked, this.#http.authenticate!, this.#noteAuthenticate);
+  }
+
+  #route(exchange: HttpExchange, mount: Mount | undefined): void {
+    const fault = mount && exchange.fault;
+    if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
+    const why = this.#options.forwards?.() === true ? undefined : this.#options.notReady();
+    if (why !== undefined) return this.#refuse(exchange, new MaceKenError("MK_HELD_BACK", why), "json");
+    const limits = { maxBytes: this.limits.maxBodyBytes, memory: this.memory };
+    void this.#options.runRoute!(exchange, mount, limits, {
+      refuse: (reason) => this.#refuseBody(exchange, reason, "json", true),
+      fail: (error) => exchange.answer(this.#counted(this.#outcomeAnswer({ ok: false, error }, "json"))),
+    });
   }
 
   // ---- live answers

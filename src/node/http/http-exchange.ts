@@ -24,6 +24,17 @@ export function offHeap(body: string | Buffer): string | Buffer {
   return typeof body === "string" && body.length >= longBodyBytes ? Buffer.from(body) : body;
 }
 
+/** Hop-by-hop headers belong to the connection on which the program has got a Response. */
+const ofConnection: ReadonlySet<string> = new Set(["connection", "keep-alive", "transfer-encoding"]);
+
+/** The headers with which a program's Response is sent. `fetch` has decoded the body of one that it has got from another server. */
+export function headersOf({ headers, url }: Response): [string, string][] {
+  const isDecoded = url !== "" && headers.has("content-encoding");
+  return [...headers].filter(
+    ([name]) => !ofConnection.has(name) && !(isDecoded && /^content-(?:encoding|length)$/.test(name)),
+  );
+}
+
 /** A streamed response, which stays open until `end` is called. */
 export interface AnswerStream {
   /** Backpressure: returns false if the client does not keep up. The text then stays in memory until `drained` is called. */
@@ -109,6 +120,10 @@ export interface HttpExchange {
     done: (body: Buffer | string | ParsedBody) => void,
     refuse: (why: RefusedBody) => void,
   ): void;
+  /** Instead of `readBody`, without limits. Nothing is read before the first piece is asked for. */
+  bodyPieces(): AsyncIterator<Uint8Array>;
+  /** Instead of `answer`. Resolves when the body is sent or the client has left, and rejects if the body fails. */
+  respond(response: Response): Promise<void>;
   /** To be called once. `isEarly`: the client may still be sending a body that nobody will read. */
   answer(answer: HttpAnswer, isEarly?: boolean): void;
   /** Instead of `answer`, with status 200. */

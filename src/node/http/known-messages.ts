@@ -12,9 +12,16 @@ import { type Route } from "./router.ts";
 
 export class KnownMessages {
   readonly #kernel: KernelView;
+  #findClasses: (() => ReadonlyMap<string, ServiceClass>) | undefined;
+  #classes: ReadonlyMap<string, ServiceClass> | undefined;
 
   constructor(kernel: KernelView) {
     this.#kernel = kernel;
+  }
+
+  /** Gives a part the classes of the named services, which only part 0 has. `find` is called when they are first needed. */
+  learn(find: () => ReadonlyMap<string, ServiceClass>): void {
+    this.#findClasses = find;
   }
 
   kindOf(route: Route): MessageKind {
@@ -53,7 +60,10 @@ export class KnownMessages {
     const name = options.app.nameOf(service);
     if (name === undefined) return undefined;
     const found = state.services.get(name) ?? state.keyed?.get(name);
-    return found === undefined ? options.app.kinds.keyOf(name)?.kind.type : classOfService(found);
+    if (found !== undefined) return classOfService(found);
+    if (!options.app.factories.has(name)) return options.app.kinds.keyOf(name)?.kind.type;
+    this.#classes ??= this.#findClasses?.();
+    return this.#classes?.get(name);
   }
 
   /** Whether the service may exist although its class is unknown, because it is in part 0. */

@@ -105,9 +105,15 @@ export class LazyHttp {
     const whole =
       forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: () => own.metrics().body });
     const messages = new KnownMessages(kernel);
+    const routes = app.httpOptions?.fetch && (await import("../http/own-routes.ts"));
+    if (routes !== undefined && part !== undefined && part.index > 0 && app.factories.size > 0) {
+      const { classesOfApp } = await import("../openapi/service-classes.ts");
+      messages.learn(() => classesOfApp(app, part.node));
+    }
     const http: NodeHttp = new NodeHttp({
       ...options,
       ...(openApiOptionsOf(app.httpOptions) && (await this.#withDocument(messages))),
+      runRoute: routes?.routeRunner(app, options),
       answers,
       name: part?.node ?? kernel.options.name,
       http: app.httpOptions,

@@ -278,13 +278,27 @@ class FastPathConnection implements HttpExchange {
   }
 
   stream(headers: readonly string[], events: StreamEvents): AnswerStream {
+    const moved = this.#moveForAnswer();
+    if (moved !== undefined) return moved.stream(headers, events);
+    queueMicrotask(events.closed);
+    return { write: () => true, end: ignore };
+  }
+
+  async *bodyPieces(): AsyncIterator<Uint8Array> {
+    yield Buffer.from(this.#request!.body);
+  }
+
+  async respond(response: Response): Promise<void> {
+    await (this.#moveForAnswer()?.respond(response) ?? response.body?.cancel());
+  }
+
+  /** Undefined if the client has left. */
+  #moveForAnswer(): NodeExchange | undefined {
     this.#share.give(this.#bodyBytes);
     this.#bodyBytes = 0;
     if (this.#moved === undefined && !this.#socket.destroyed) this.leave();
     this.isBusy = false;
-    if (this.#moved !== undefined) return this.#moved.stream(headers, events);
-    queueMicrotask(events.closed);
-    return { write: () => true, end: ignore };
+    return this.#moved;
   }
 }
 

@@ -6,6 +6,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
 import { admitPiece, type BodyLimits } from "../http/http-body.ts";
 import {
+  headersOf,
   offHeap,
   ParsedBody,
   type AnswerStream,
@@ -86,6 +87,20 @@ export class FetchExchange implements HttpExchange {
       length += piece.length;
       pieces.push(piece);
     }
+  }
+
+  async *bodyPieces(): AsyncIterator<Uint8Array> {
+    yield* this.#request.body ?? [];
+  }
+
+  /** Resolves when the framework has read the body, because that may need the request's body. */
+  async respond(response: Response): Promise<void> {
+    const { readable, writable } = new TransformStream();
+    const { body, status } = response;
+    this.release();
+    this.#resolve(new Response(body && readable, { status, headers: headersOf(response) }));
+    // The framework sees the error of a body.
+    await body?.pipeTo(writable).catch(() => {});
   }
 
   answer({ status, headers, body }: HttpAnswer): void {

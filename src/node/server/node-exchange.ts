@@ -5,6 +5,7 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import {
   discardBody,
   isTooLarge,
@@ -14,6 +15,7 @@ import {
   type ConnectionShare,
 } from "../http/http-body.ts";
 import {
+  headersOf,
   longBodyBytes,
   offHeap,
   ParsedBody,
@@ -108,6 +110,52 @@ export class NodeExchange implements HttpExchange {
     }
     const body = this.parsedBody;
     done(Buffer.isBuffer(body) ? body : typeof body === "string" ? Buffer.from(body) : new ParsedBody(body));
+  }
+
+  async *bodyPieces(): AsyncIterator<Uint8Array> {
+    const request = this.#request;
+    if (request.readableDidRead) throw new Error("a framework has read the body");
+    if (this.awaitsContinue) this.#response.writeContinue();
+    try {
+      yield* request.iterator({ destroyOnReturn: false });
+    } finally {
+      // The connection's next request comes behind the rest of this body.
+      request.resume();
+    }
+  }
+
+  async respond(given: Response): Promise<void> {
+    const response = this.#response;
+    const isLast = this.#options.isClosing && this.#request.httpVersionMajor < 2 && !hasLaterRequest(this.#request);
+    const reader = given.body?.getReader();
+    const { socket } = this.#request;
+    let resume = (): void => {};
+    const leave = (): void => {
+      reader?.cancel().catch(() => {});
+      resume();
+    };
+    response.on("drain", () => resume());
+    // A response that waits behind another one does not learn that its connection is closed.
+    socket.once("close", leave);
+    try {
+      this.writeHead(given.status, [...headersOf(given).flat(), ...(isLast ? ["connection", "close"] : [])]);
+      while (reader !== undefined && this.method !== "HEAD" && !socket.destroyed) {
+        const { done, value } = await reader.read();
+        if (done) break;
+        if (response.write(value)) continue;
+        const timer = setTimeout(() => socket.destroy(), this.#options.unfetchedMs).unref();
+        await new Promise<void>((resolve) => (resume = resolve));
+        clearTimeout(timer);
+      }
+      response.end();
+    } catch (error) {
+      // The client must not take what it has got for the whole body.
+      response.destroy();
+      throw error;
+    } finally {
+      socket.off("close", leave);
+      leave();
+    }
   }
 
   /** The body as a framework has parsed it. */

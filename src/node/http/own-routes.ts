@@ -1,0 +1,92 @@
+/**
+ * Runs the app's `fetch` for a request that no message has. The handler gets the body as a stream, within the limits of all
+ * bodies, and calls services as the program does. Loaded only for an app that has such a handler.
+ */
+import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { CallOptions } from "../../service/node-client.ts";
+import { errorResponse } from "../clients/call-errors.ts";
+import { clientOrKeys } from "../clients/client-target.ts";
+import { localClient, validateCallOptions } from "../clients/local-client.ts";
+import { isResponse } from "./authenticate.ts";
+import { statusChooser } from "./chosen-status.ts";
+import { admitPiece, type BodyLimits, isTooLarge } from "./http-body.ts";
+import type { EdgeOptions, Mount } from "./http-edge.ts";
+import type { HttpExchange, RefusedBody } from "./http-exchange.ts";
+import { withoutOrigin } from "./http-request.ts";
+
+/** How the edge answers in place of the handler. */
+export interface RouteFailures {
+  refuse(why: RefusedBody): void;
+  fail(error: MaceKenError): void;
+}
+
+export type RunRoute = (
+  exchange: HttpExchange,
+  mount: Mount | undefined,
+  limits: BodyLimits,
+  failures: RouteFailures,
+) => Promise<void>;
+
+export function routeRunner(
+  app: AppDefinition,
+  { submit, traceOf, hideBug, onNote = () => {} }: Pick<EdgeOptions, "submit" | "traceOf" | "hideBug" | "onNote">,
+): RunRoute {
+  const statusOf = statusChooser(app.httpOptions, onNote);
+  const noteFailure = (error: unknown, what: string): void =>
+    onNote({ level: "error", message: `${what}: ${nameAndMessageOf(error)}`, fields: { stack: stackOf(error) } });
+  return async (exchange, mount, { maxBytes, memory }, { refuse, fail }) => {
+    const { head, headers } = exchange;
+    if (isTooLarge(Number(headers["content-length"]), maxBytes)) return refuse("tooLarge");
+    const trace = traceOf?.(headers);
+    const client = (target: string, options?: CallOptions): object => {
+      validateCallOptions(options);
+      return clientOrKeys(app, target, (service) =>
+        localClient(service, submit, options, () => trace, statusOf, hideBug),
+      );
+    };
+    let readBytes = 0;
+    let refusal: RefusedBody | undefined;
+    let isOver = false;
+    const pieces = exchange.bodyPieces();
+    const pull = async (body: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+      const piece = await pieces.next().catch(() => undefined);
+      if (piece?.done === true) return body.close();
+      refusal =
+        piece === undefined || isOver ? "unreadable" : admitPiece(piece.value.length, readBytes, maxBytes, memory);
+      if (refusal !== undefined)
+        throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the body was refused, or did not arrive completely");
+      readBytes += piece!.value.length;
+      body.enqueue(piece!.value);
+    };
+    try {
+      let response: Response;
+      let request: Request | undefined;
+      try {
+        const { method, origin, url } = head;
+        const body = method === "GET" || method === "HEAD" ? null : new ReadableStream({ pull }, { highWaterMark: 0 });
+        request = new Request(origin + withoutOrigin(url), { method, headers: head.headers, body, duplex: "half" });
+        const result: unknown = await app.httpOptions!.fetch!(request, { client: client as never });
+        if (!isResponse(result) || result.bodyUsed)
+          throw new TypeError("`fetch` must return a Response that has not been read");
+        response = result;
+      } catch (thrown) {
+        if (refusal !== undefined || request === undefined) return refuse(refusal ?? "unreadable");
+        try {
+          response = errorResponse(thrown);
+        } catch {
+          noteFailure(thrown, `${head.method} ${new URL(request.url).pathname} failed`);
+          return fail(new MaceKenError("MK_HANDLER_FAILED", nameAndMessageOf(thrown), { certainlyDidNotRun: false }));
+        }
+      }
+      // A framework such as Hono turns the error of a refused body into an answer of its own.
+      if (refusal !== undefined) return refuse(refusal);
+      if (response.status === 404 && mount?.pass !== undefined && !request.bodyUsed) return mount.pass();
+      await exchange.respond(response).catch((error: unknown) => noteFailure(error, "the body of a Response failed"));
+    } finally {
+      isOver = true;
+      memory.give(readBytes);
+      void pieces.return?.().catch(() => {});
+    }
+  };
+}
