@@ -427,7 +427,7 @@ export function TimersView({ query }: ViewAddress) {
     >
       {(timers) => (
         <Table name="Timers" heads={["ID", "Message", "Due", "Repeats"]}>
-          {timers.map(({ id, what, dueAt, periodMs, name, cron, timeZone }) => (
+          {timers.map(({ id, what, dueAt, periodMs, name, cron, months, timeZone }) => (
             <tr key={id}>
               <th scope="row" class="id">
                 {idInPart(id)}
@@ -438,7 +438,11 @@ export function TimersView({ query }: ViewAddress) {
               </td>
               <td>{timeText(dueAt)}</td>
               <td>
-                {cron !== undefined ? `${cron} in ${timeZone}` : periodMs > 0 ? `every ${spanText(periodMs)}` : "once"}
+                {timeZone !== undefined
+                  ? `${cron ?? (months === 1 ? "every month" : `every ${months} months`)} in ${timeZone}`
+                  : periodMs > 0
+                    ? `every ${spanText(periodMs)}`
+                    : "once"}
               </td>
             </tr>
           ))}

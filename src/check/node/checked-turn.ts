@@ -102,7 +102,8 @@ export class CheckedTurn implements TrappedTurn {
     const { method, periodMs, timetable } = timer;
     const location = periodMs === 0 ? undefined : this.#locate(method);
     addLocation(this.timerLocations, method, location);
-    if (timetable?.cron !== undefined) this.#notes.gap("calendar", JSON.stringify(timetable.cron), location?.name);
+    const times = timetable?.cron ?? (timetable?.months && `${timetable.months} months`);
+    if (times !== undefined) this.#notes.gap("calendar", JSON.stringify(times), location?.name);
     this.watchTimer(timer);
   }
 

@@ -7,7 +7,7 @@
  * unless the search is exact. This over-approximation allows orders which cannot happen, and never hides one that can.
  */
 import type { TimerState } from "../../turn/state/node-state.ts";
-import { nextTime } from "../../turn/state/timetable.ts";
+import { followsCalendar, nextTime } from "../../turn/state/timetable.ts";
 
 /** A timer is far from due if another timer can fire more than this many times before it. */
 const horizon = 10;
@@ -236,7 +236,7 @@ export function timerChanges(
     let rank = 0;
     if (timers.length <= maxTimers) for (const { id } of timers) if (id < timer.id) rank++;
     const from = positions === undefined ? before.indexOf(timer.id) : (positions.get(timer.id) ?? -1);
-    const delay = timer.timetable?.cron === undefined ? Math.ceil(timer.dueAt - now) : undefined;
+    const delay = followsCalendar(timer.timetable) ? undefined : Math.ceil(timer.dueAt - now);
     return { from, min, max, delay, rank, owner: owners.indexOf(owners[at]!) };
   });
 }
@@ -246,7 +246,8 @@ const samples = 32;
 const periodsOfSchedules = new Map<string, readonly [number, number]>();
 
 function periodsOf({ periodMs, timetable }: TimerState, now: number): readonly [min: number, max: number] {
-  const cron = timetable?.cron;
+  const { cron, months } = timetable ?? {};
+  if (months !== undefined) return [28 * 86_400_000 * months, 31 * 86_400_000 * months];
   if (cron === undefined) return [Math.ceil(periodMs), Math.ceil(periodMs)];
   let periods = periodsOfSchedules.get(cron);
   if (periods !== undefined) return periods;

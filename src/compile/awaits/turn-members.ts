@@ -7,7 +7,7 @@ import type { Variable } from "../text/scopes.ts";
 import type { Variables } from "./variables.ts";
 
 const turnFunctions =
-  /^this\.turn\.(?:now|random|choose|when|schedule|every|sleep|within|send|end|event|cancel|outside|log\.(?:info|warn|error))$/;
+  /^this\.turn\.(?:now|dueAt|random|choose|when|schedule|every|sleep|within|send|end|event|cancel|outside|log\.(?:info|warn|error))$/;
 
 /** Returns a text such as `this.turn.sleep`, or undefined for any other variable. */
 export function turnFunctionOf(variable: Variable, variables: Variables): string | undefined {

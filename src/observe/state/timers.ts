@@ -16,7 +16,9 @@ export interface TimerReport {
   readonly periodMs: number;
   readonly name?: string;
   readonly cron?: string;
+  readonly months?: number;
   readonly timeZone?: string;
+  readonly catchUp?: true;
   /** Only in a listing by filter: `NAME@ID`, by which the timer is found whether its key sleeps or not. */
   readonly idInKey?: string;
 }
@@ -67,7 +69,13 @@ export function timerReport(timer: TimerState, state: NodeState): TimerReport {
 }
 
 /** `every 90 s`, or `0 2 * * * in Europe/Berlin`; empty for a timer that fires once. */
-export function rhythmOf({ periodMs, cron, timeZone }: Pick<TimerReport, "periodMs" | "cron" | "timeZone">): string {
+export function rhythmOf({
+  periodMs,
+  cron,
+  months,
+  timeZone,
+}: Pick<TimerReport, "periodMs" | "cron" | "months" | "timeZone">): string {
+  if (months !== undefined) return `every ${months === 1 ? "month" : `${months} months`} in ${timeZone}`;
   if (cron !== undefined) return `${cron} in ${timeZone}`;
   return periodMs === 0 ? "" : `every ${exactSpan(periodMs)}`;
 }

@@ -307,8 +307,8 @@ export function describeInput(
       return { kind: "outcome", call, node, what, service, method, context: reply.context!, outcome: task.outcome };
     }
     case "timer": {
-      const { id, service, method, args, periodMs, timetable } = state.timers.get(task.id)!;
-      const schedule = timetable === undefined ? { periodMs } : { periodMs, timetable: { ...timetable } };
+      const { id, service, method, args, dueAt, periodMs, timetable } = state.timers.get(task.id)!;
+      const schedule = { dueAt, periodMs, ...(timetable && { timetable: { ...timetable } }) };
       // A key that shared this array with its letter could not sleep.
       return { kind: "timer", id, service: serviceName(service, state), method, args: [...args], ...schedule };
     }

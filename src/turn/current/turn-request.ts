@@ -8,6 +8,8 @@ import type { Origin } from "../state/node-state.ts";
 export class TurnRequest {
   /** Where the answer goes. */
   origin: Origin | undefined;
+  /** In the turn of a timer: the time for which it was due. */
+  dueAt: number | undefined;
   /** Checks the answer, if the caller cannot take every value. */
   accepts: AcceptsAnswer | undefined;
   /** The request may only read. */
@@ -42,6 +44,10 @@ export class TurnRequest {
     this.origin = origin;
   }
 
+  beginTimer(dueAt: number): void {
+    this.dueAt = dueAt;
+  }
+
   noteHandler(isReadOnly: boolean): void {
     this.onlyReads = isReadOnly;
   }
@@ -65,6 +71,7 @@ export class TurnRequest {
 
 const saveFields = saverOf<TurnRequest>({
   origin: "fixed",
+  dueAt: "fixed",
   accepts: "fixed",
   mustRead: "fixed",
   onlyReads: "fixed",

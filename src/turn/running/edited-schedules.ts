@@ -8,9 +8,13 @@ import { cycleOf } from "../../service/cron-expression.ts";
 import type { TimerState } from "../state/node-state.ts";
 import {
   type FirstFiring,
+  followsCalendar,
+  momentOf,
+  monthAt,
   nextTime,
   type OwedFiring,
   type Planned,
+  readingAt,
   type SchedulePosition,
   type Timetable,
 } from "../state/timetable.ts";
@@ -20,6 +24,10 @@ const dayMs = 86_400_000;
 
 /** The first firing of the timer that replaces `old`. */
 export function continueSchedule(old: TimerState, planned: Planned, now: number): FirstFiring {
+  const isMonthly =
+    old.timetable?.months !== undefined && followsCalendar(planned.timetable) && planned.periodMs >= 27 * dayMs;
+  if (isMonthly || planned.timetable?.months !== undefined)
+    return { dueAt: continueMonths(old, planned.timetable!, now) };
   const position = positionOf(old, now);
   const { timetable: from, slot } = position;
   const to = planned.timetable ?? {};
@@ -30,6 +38,17 @@ export function continueSchedule(old: TimerState, planned: Planned, now: number)
   const partner = from.cron === undefined ? undefined : partnerByRank(from, to, last);
   if (partner === undefined) return changeFrequency(edit);
   return isOtherDate(edit, partner) ? { dueAt: planned.dueAt } : moveFirings(edit, partner);
+}
+
+/**
+ * The new schedule begins in the month in which the old timer is due, or at a later `from`. If its time there has passed, that
+ * firing comes at the old time.
+ */
+function continueMonths(old: TimerState, to: Timetable, now: number): number {
+  if (to.from !== undefined && to.from > now) return to.from;
+  const month = monthAt(readingAt(old.timetable ?? to, old.dueAt));
+  const first = nextTime(to, momentOf(to, Date.UTC(1970, month)) - 1);
+  return first > now ? first : old.dueAt;
 }
 
 /** Undefined unless the timer still waits for it. In data that 0.6.0 or earlier has run on, the field may outlast its firing. */

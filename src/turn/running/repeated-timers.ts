@@ -7,7 +7,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { TurnBase } from "../current/turn-base.ts";
 import type { TimerState } from "../state/node-state.ts";
 import type { ServiceTimers } from "../state/periodic-timers.ts";
-import { type Planned, refuseMisreading, type Timetable } from "../state/timetable.ts";
+import { followsCalendar, nextTime, type Planned, refuseMisreading, type Timetable } from "../state/timetable.ts";
 import { signatureOf } from "../state/timer-signatures.ts";
 import { continueSchedule } from "./edited-schedules.ts";
 
@@ -130,7 +130,19 @@ function replace(turn: TimerTurn, old: TimerState, timer: TimerState): void {
   const facade = turn.facadeOf(old.service);
   old.cancel();
   // The result depends on the clock, which the model checker learns through the facade.
-  const first = continueSchedule(old, timer, facade.now());
+  let now = facade.now();
+  const { timetable } = timer;
+  // Without `from`, the months keep their day, or count from the old timer's next firing.
+  if (timetable?.since !== undefined && old.timetable?.months !== undefined) {
+    const { months, since, from = since! } = old.timetable;
+    touch(timer).timetable = { ...timetable, since: months === timetable.months ? from : old.dueAt };
+  }
+  // The edit counts as made before the missed times, so that they fire too.
+  if (timetable?.catchUp === true && old.dueAt <= now) {
+    now = old.dueAt - 1;
+    touch(timer).dueAt = followsCalendar(timetable) ? nextTime(timer.timetable!, now) : now + timer.periodMs;
+  }
+  const first = continueSchedule(old, timer, now);
   touch(timer).dueAt = first.dueAt;
   if (timer.timetable?.cron !== undefined) timer.first = first;
 }

@@ -12,6 +12,7 @@ import type { SleepState, SortedState, StoredShift } from "../state/key-tables.t
 import type { NodeState, TimerState } from "../state/node-state.ts";
 import { afterAllTimers, decodeTexts, timeInTimerKey, timerKey } from "./sleeper-format.ts";
 import type { OnDamage, SortedStore } from "./sorted-store.ts";
+import { followsCalendar } from "../state/timetable.ts";
 
 /** How many entries are read at once. */
 const readAhead = 100;
@@ -113,9 +114,9 @@ function earliestShiftMs(shifts: readonly StoredShift[]): number {
   return shifts.reduce((sum, { ms, olderMs }) => sum + Math.min(0, ms, olderMs), 0);
 }
 
-/** By how much a change of the clock moves a timer. A cron timer is due at a time of the calendar, so it stays. */
+/** By how much a change of the clock moves a timer. One that is due at a time of the calendar stays. */
 export function shiftOf(timer: TimerState, { olderId, olderMs, ms }: StoredShift): number {
-  if (timer.timetable?.cron !== undefined) return 0;
+  if (followsCalendar(timer.timetable)) return 0;
   return timer.id <= olderId ? olderMs : ms;
 }
 

@@ -66,6 +66,8 @@ export interface LostTimer {
 
 export interface FailedTimer extends LostTimer {
   readonly service: string;
+  /** The time of the firing that has failed. Absent in letters of versions before 0.10.0. */
+  readonly dueAt?: number;
   /** Absent in letters of versions before 0.5.0, and for a timer that has only a period. */
   readonly timetable?: Timetable;
 }

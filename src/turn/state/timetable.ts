@@ -16,6 +16,23 @@ export interface Timetable {
   readonly name?: string;
   readonly cron?: string;
   readonly timeZone?: string;
+  /** It repeats after so many calendar months, counted from `from`. If the program has given none, `since` has the time of the call. */
+  readonly months?: number;
+  readonly from?: number;
+  readonly since?: number;
+  /** Each missed time fires. */
+  readonly catchUp?: true;
+}
+
+/** Whether the timer is due at times of the calendar, and not after a period. */
+export function followsCalendar(timetable: Timetable | undefined): timetable is Timetable {
+  return timetable?.cron !== undefined || timetable?.months !== undefined;
+}
+
+export function isSameSchedule(first: Planned, second: Planned): boolean {
+  const fields = ["cron", "months", "from", "timeZone", "catchUp"] as const;
+  if (fields.some((field) => first.timetable?.[field] !== second.timetable?.[field])) return false;
+  return followsCalendar(first.timetable) || first.periodMs === second.periodMs;
 }
 
 /** What a cron timer with a name or a predecessor keeps until it fires, so that an edit can continue its schedule (running/edited-schedules.ts). */
@@ -49,23 +66,70 @@ export interface Planned {
   readonly timetable?: Timetable | undefined;
 }
 
-const scheduleTypes = { cron: "a string", timeZone: "a string", periodMs: "anything", name: "a string" } as const;
+const scheduleTypes = {
+  cron: "a string",
+  months: "a number",
+  years: "a number",
+  from: ["a number", "an object"],
+  timeZone: "a string",
+  periodMs: "anything",
+  name: "a string",
+  catchUp: "a boolean",
+} as const;
+
+interface GivenSchedule extends Pick<Timetable, "name" | "cron" | "timeZone" | "months"> {
+  readonly years?: number;
+  readonly from?: number | Date;
+  readonly periodMs?: DurationLike;
+  readonly catchUp?: boolean;
+}
 
 /** Errors: MK_TIMER_PERIOD. */
 export function plan(schedule: Schedule<DurationLike>, now: number): Planned {
   validateOptions("a schedule", schedule, scheduleTypes, "MK_TIMER_PERIOD");
-  const { name, cron, timeZone, periodMs: period } = schedule as Timetable & { readonly periodMs?: DurationLike };
+  const { name, cron, months, years, from, timeZone, periodMs: period, catchUp } = schedule as GivenSchedule;
   if (name === "") throw new MaceKenError("MK_TIMER_PERIOD", "the name of a timer must not be empty");
-  if ((cron === undefined ? timeZone : period) !== undefined)
-    throw new MaceKenError("MK_TIMER_PERIOD", "a schedule has either `periodMs`, or `cron` and its `timeZone`");
-  const named = name === undefined ? {} : { name };
-  if (cron === undefined) {
+  const count = months ?? years;
+  const hasSeveral = [period, cron, months, years].filter((each) => each !== undefined).length > 1;
+  if (
+    hasSeveral ||
+    (count === undefined && from !== undefined) ||
+    ((cron ?? count) === undefined && timeZone !== undefined)
+  )
+    throw new MaceKenError(
+      "MK_TIMER_PERIOD",
+      "a schedule has either `periodMs`, or `cron` and its `timeZone`, or `months` or `years` with their `from` and `timeZone`",
+    );
+  const common: Timetable = { ...(name !== undefined && { name }), ...(catchUp === true && { catchUp }) };
+  if ((cron ?? count) === undefined) {
     const periodMs = millisecondsOf(period!);
-    return { dueAt: now + periodMs, periodMs, timetable: name === undefined ? undefined : named };
+    return { dueAt: now + periodMs, periodMs, timetable: Object.keys(common).length === 0 ? undefined : common };
   }
-  const timetable = { ...named, cron: rewrittenCron(cron), timeZone: timeZone?.trim() ?? "UTC" };
+  const times =
+    cron === undefined ? monthsOf(count!, years === undefined ? 1 : 12, from, now) : { cron: rewrittenCron(cron) };
+  const timetable = { ...common, ...times, timeZone: timeZone?.trim() ?? "UTC" };
   const dueAt = nextTime(timetable, now);
   return { dueAt, periodMs: Math.max(1, nextTime(timetable, dueAt) - dueAt), timetable };
+}
+
+const maxMonths = 1200;
+/** The end of the year 9999. */
+const maxFromMs = 253_402_300_800_000;
+
+function monthsOf(count: number, monthsInUnit: number, given: number | Date | undefined, now: number): Timetable {
+  const months = count * monthsInUnit;
+  const remedy = "Write a schedule such as { months: 1, from: this.turn.now() }.";
+  if (!Number.isInteger(count) || months < 1 || months > maxMonths)
+    throw new MaceKenError(
+      "MK_TIMER_PERIOD",
+      `a timer repeats after whole months or years, up to 100 years, not ${count}`,
+      { remedy },
+    );
+  if (given === undefined) return { months, since: now };
+  const from = given instanceof Date ? given.getTime() : given;
+  if (typeof from !== "number" || !(from >= 0 && from < maxFromMs))
+    throw new MaceKenError("MK_TIMER_PERIOD", "`from` must be a Date since 1970, or its milliseconds", { remedy });
+  return { months, from };
 }
 
 /** The names of three letters that mean what they say. Intl takes many more, each for one of the places that use it. */
@@ -86,7 +150,9 @@ export function refuseMisreading(
 }
 
 /** The first time after `now`. `Schedule` says what happens when the clocks change. Errors: MK_TIMER_PERIOD. */
-export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number): number {
+export function nextTime(timetable: Timetable, now: number): number {
+  if (timetable.months !== undefined) return nextMonthlyTime(timetable, now);
+  const { cron = "", timeZone = "UTC" } = timetable;
   const key = `${now} ${timeZone} ${cron}`;
   const cached = recent.get(key);
   if (cached !== undefined) return cached;
@@ -117,6 +183,33 @@ function findNextTime(cron: string, timeZone: string, now: number): number {
   }
   if (time === Infinity) throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" never comes`);
   return time;
+}
+
+/** Each time is counted from the first, so a day that a shorter month lacks comes back afterwards. */
+function nextMonthlyTime({ months = 1, since, from = since!, timeZone = "UTC" }: Timetable, now: number): number {
+  let zone: Zone;
+  try {
+    zone = zoneOf(timeZone);
+  } catch {
+    throw new MaceKenError("MK_TIMER_PERIOD", `there is no time zone ${timeZone}`, { remedy: zoneRemedy });
+  }
+  if (from > now) return from;
+  const first = new Date(from + zone(from));
+  const timeOfDayMs = first.getTime() - Date.UTC(first.getUTCFullYear(), first.getUTCMonth(), first.getUTCDate());
+  // The search begins a month early, because a change of the clocks can move a time into the next month.
+  const passed = monthAt(now + zone(now)) - monthAt(first.getTime()) - 1;
+  for (let count = Math.max(1, Math.floor(passed / months)); ; count++) {
+    const month = monthAt(first.getTime()) + count * months;
+    const day = Math.min(Date.UTC(1970, month, first.getUTCDate()), Date.UTC(1970, month + 1, 0));
+    const time = firstMomentOf(zone, day + timeOfDayMs);
+    if (time > now) return time;
+  }
+}
+
+/** The number of a reading's month, counted from January 1970. */
+export function monthAt(reading: number): number {
+  const date = new Date(reading);
+  return 12 * (date.getUTCFullYear() - 1970) + date.getUTCMonth();
 }
 
 /** Returns the first reading of the local clock after the given one that fits the schedule; Infinity if there is none. */

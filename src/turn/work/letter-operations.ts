@@ -83,13 +83,13 @@ function retryCallback(
  */
 function retryTimer(
   turn: ActiveTurn,
-  { id, service: name, method, args, periodMs, timetable }: FailedTimer,
+  { id, service: name, method, args, dueAt = turn.now, periodMs, timetable }: FailedTimer,
   wasStopped: boolean,
 ): void {
   const service = findService(turn.state, name)!;
   const goesOn = turn.state.timers.has(id);
   const repeats = wasStopped && !goesOn;
-  const timer = new TimerState(goesOn ? turn.nextId() : id, service, method, args, turn.now, repeats ? periodMs : 0);
+  const timer = new TimerState(goesOn ? turn.nextId() : id, service, method, args, dueAt, repeats ? periodMs : 0);
   if (repeats && timetable !== undefined) timer.timetable = timetable;
   turn.state.timers.set(timer.id, timer);
   turn.outputs.timers = appended(turn.outputs.timers, timer);
