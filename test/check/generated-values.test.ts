@@ -183,7 +183,7 @@ test("the search names each argument that it could not make", async () => {
   class Desk extends Service {
     static readonly messages = { sort: true, find: true, file: { args: [z.string(), z.never()] } } as const;
     sort(): void {}
-    find(): void {}
+    find(_what: unknown): void {}
     file(): void {}
   }
   const file = fileWith(`class Desk {

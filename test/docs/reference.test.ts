@@ -14,6 +14,7 @@ import { promisedOf } from "../compatibility/removed-surface.ts";
 
 const pages = await referencePages();
 const notGenerated = [
+  "argument-types.md",
   "builds.md",
   "checker.md",
   "http.md",

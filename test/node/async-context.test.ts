@@ -233,7 +233,7 @@ class Shop extends Service<typeof effects> {
     see("timer", whose);
     this.turn.outside("mail", whose, 0, "a timer's effect");
   }
-  logs(): void {
+  logs(_whose: string): void {
     this.turn.log.info("something");
   }
   refuses(whose: string): never {

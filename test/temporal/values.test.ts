@@ -179,12 +179,16 @@ test("the checker and the simulator tell states apart that differ only in such a
 });
 
 test("the checker makes arguments of their types", needsTemporal, async () => {
-  const calendars = appOf({ calendar: Calendar });
+  class Moves extends Service {
+    static readonly messages = { move: true } as const;
+    move(..._values: unknown[]): void {}
+  }
+  const calendars = appOf({ calendar: Moves });
   const folder = scratchDirectory("temporal");
   const file = join(folder, "app.ts");
   const types = "Duration Instant ZonedDateTime PlainDate PlainTime PlainDateTime PlainYearMonth PlainMonthDay";
   const parameters = types.split(" ").map((type) => `a${type}: Temporal.${type}`);
-  writeFileSync(file, `class Calendar { move(${parameters.join(", ")}) {} }`);
+  writeFileSync(file, `class Moves { move(${parameters.join(", ")}) {} }`);
   const { leftOut, missingValues } = await findRaces([{ name: "a", file, app: calendars as never }], {});
   assert.deepEqual([leftOut, missingValues], [[], []]);
 });

@@ -9,7 +9,6 @@ import { callsIn, MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
 import type { PlatformResponse } from "../../service/http-options.ts";
-import type { HideBug } from "../http/hidden-bugs.ts";
 import { errorBody, statusOf } from "../http/http-errors.ts";
 import type { NodeResponse } from "./mace-node.ts";
 
@@ -95,7 +94,7 @@ export function forCaller(thrown: unknown, call: (...args: never[]) => unknown, 
  * Frameworks send the message of an error that has a status, as that of a held call has. So its text moves into the `cause`.
  * A failure without a status is the program's own to read and to log.
  */
-export function forFrameworks(error: unknown, hideBug: HideBug): unknown {
+export function forFrameworks(error: unknown, hideBug: (error: MaceKenError) => MaceKenError): unknown {
   if (!(error instanceof MaceKenError) || statusFor(error) === undefined) return error;
   const hidden = hideBug(error);
   return hidden === error ? error : Object.defineProperty(hidden, "cause", { value: error, configurable: true });
