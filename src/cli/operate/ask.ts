@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { callControl, untilReached } from "../../node/operators/control-socket.ts";
-import { checkRelease } from "../../node/operators/release-check.ts";
+import { sendChecked } from "../../node/operators/release-check.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
@@ -150,7 +150,7 @@ function throughDatabase(log: string, node: string, inUse: MaceKenError): Send {
       whyNotSent = delivery.whyNotSent;
       return undefined;
     };
-    const answer = (await checkRelease(node, send)) ? await send(request) : undefined;
+    const answer = await sendChecked(node, request, send);
     if (answer !== undefined) return answer;
     const { hostName } = await import("../../database/claim.ts");
     const { details } = inUse;

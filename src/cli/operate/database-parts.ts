@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { ownersOfLogs } from "../../database/read-copy.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
-import { checkRelease } from "../../node/operators/release-check.ts";
+import { sendChecked } from "../../node/operators/release-check.ts";
 import { type CopyNeeds, withDirectory } from "../command/log-option.ts";
 import { ask, asUnknown, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import type { AskedPart } from "./asked-node.ts";
@@ -31,7 +31,7 @@ export async function partsWithLog(
         callControl(through, { command: "of part", part: index, request: asked }).catch((error: unknown) => {
           if (!hasCode(error, "MK_NODE_NOT_RUNNING") && !hasCode(error, "MK_HELD_BACK")) throw error;
         });
-      return (await checkRelease(name, send)) ? send(request) : undefined;
+      return sendChecked(name, request, send);
     };
     return {
       index,

@@ -17,7 +17,7 @@ import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-l
 import { notedControlPath } from "../../log/disk/owner-file-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
-import { checkRelease } from "./release-check.ts";
+import { sendChecked } from "./release-check.ts";
 import { randomName } from "../process/random-name.ts";
 import { controlFileName, type LockOwner } from "../../log/disk/data-directory.ts";
 import { isSamePath, publishFile } from "../../system/files.ts";
@@ -98,7 +98,7 @@ export async function startControlSocket(
 export async function callControl(directory: string, request: unknown, waitMs = answerMs): Promise<unknown> {
   for (const path of controlPaths(directory)) {
     const send = (asked: unknown): Promise<unknown> => callAt(path, directory, asked, waitMs);
-    const answer = (await checkRelease(directory, send)) ? await send(request) : undefined;
+    const answer = await sendChecked(directory, request as object, send);
     if (answer !== undefined) return answer;
   }
   return undefined;

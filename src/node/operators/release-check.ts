@@ -10,14 +10,20 @@ const probe = { command: "path check" };
 const passed = new Set<string>();
 
 /**
- * Call it before a request. `send` returns undefined if the node cannot be reached, and then this function returns false. `place` names
- * the node, which is asked until it has passed once. Errors: MK_RELEASE_TOO_OLD, and those of `send`.
+ * Sends the request if the node's release is recent enough. `send` returns undefined if the node cannot be reached, and so does this
+ * function. `place` names the node, which is probed until it has passed once. Errors: MK_RELEASE_TOO_OLD, and those of `send`.
  */
-export async function checkRelease(place: string, send: (request: object) => Promise<unknown>): Promise<boolean> {
-  if (passed.has(place)) return true;
+export async function sendChecked(
+  place: string,
+  request: object,
+  send: (request: object) => Promise<unknown>,
+): Promise<unknown> {
   try {
-    if ((await send(probe)) === undefined) return false;
+    if (!passed.has(place) && (await send(probe)) === undefined) return undefined;
   } catch (error) {
+    // A standby refuses every command but this one, which changes nothing.
+    if (error instanceof MaceKenError && error.code === "MK_HELD_BACK" && Reflect.get(request, "command") === "status")
+      return send(request);
     if (!(error instanceof MaceKenError) || error.code !== "MK_USAGE") throw error;
     if (error.message === unknownCommandText)
       throw releaseTooOld(
@@ -27,5 +33,5 @@ export async function checkRelease(place: string, send: (request: object) => Pro
       );
   }
   passed.add(place);
-  return true;
+  return send(request);
 }
