@@ -23,6 +23,34 @@ export function maxArguments(parameters: ParameterList): number {
   return parameters.includes("...") ? Infinity : parameters.length;
 }
 
+/** For one function: the new name of each parameter whose stored arguments are still right. */
+export type ParameterRenames = Readonly<Record<string, string>>;
+
+/** In the order of their weight. "added": a new parameter has no default. "renamed": a position has a new name. */
+export type ParameterChange = "moved" | "added" | "removed" | "renamed";
+
+/**
+ * How `now` differs from `before` for a call that was stored with `given` arguments, or undefined if the arguments mean the same. A
+ * declared rename, a new optional parameter at the end and a minifier's names are no difference.
+ */
+export function changeOfParameters(
+  before: ParameterList,
+  now: ParameterList,
+  renames: ParameterRenames = {},
+  given: number = before.length,
+): ParameterChange | undefined {
+  const bare = (parameter: string): string => parameter.replace(/\?$|^\.\.\.$/, "");
+  const names = now.map(bare);
+  const declared = (name: string): string => (Object.hasOwn(renames, name) ? renames[name]! : name);
+  const old = before.map(bare).map((name, position) => (names[position] === name ? name : declared(name)));
+  const differing = [...old.keys()].filter((position) => position < given && old[position] !== names[position]);
+  const isIn = (list: readonly string[], name = ""): boolean => name !== "" && list.includes(name);
+  if (differing.some((position) => isIn(names, old[position]) || isIn(old, names[position]))) return "moved";
+  if (minArguments(now) > maxArguments(before)) return "added";
+  if (Math.min(given, maxArguments(before)) > maxArguments(now)) return "removed";
+  return differing.some((position) => old[position] && names[position]) ? "renamed" : undefined;
+}
+
 /** What the compiler puts before the parameters of an async method (compile/awaits/async-functions.ts). */
 const compiledAsyncHead = /^[^{]*\{\s*(?:if\s*\(|return\s)[\w$.]+\.on\b.*?\(\s*async\b/s;
 const compiledAsyncTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
