@@ -154,6 +154,8 @@ export interface FlowAwait {
   readonly variables: readonly number[];
   /** The unfinished expressions whose values the frame holds, in the order of its site, each with its hash there. */
   readonly values?: readonly (readonly [hash: string, term: CodeTerm])[];
+  /** If the call is made by synchronous helpers, its terms with one more of them inlined in each entry. Absent before 0.10.0. */
+  readonly inlined?: readonly (readonly [term: CodeTerm, call: CodeTerm])[];
 }
 
 export interface FlowBlock {

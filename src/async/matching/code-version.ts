@@ -2,7 +2,7 @@
  * One version of an async function, in the form in which two versions are compared. Its terms (base/frame-class.ts) are
  * spelled out with the names of the newer version, so equal code has equal strings.
  */
-import type { CodeTerm, FlowBlock, FlowPoint, FunctionFlow } from "../../base/frame-class.ts";
+import type { CodeTerm, FlowAwait, FlowBlock, FlowPoint, FunctionFlow } from "../../base/frame-class.ts";
 
 export interface CodeVersion {
   readonly points: readonly CodePoint[];
@@ -43,6 +43,32 @@ export type AwaitPairs = ReadonlyMap<CodeAwait, CodeAwait>;
 
 export function spellTerm([hash, ...indexes]: CodeTerm, names: readonly string[]): string {
   return [hash, ...indexes.map((index) => names[index])].join(" ");
+}
+
+/**
+ * Returns `flow` with the helpers inlined whose calls `other` awaits directly instead. Two different helpers thus stay
+ * different, even if both return the same call.
+ */
+export function inlinedFor(
+  flow: FunctionFlow,
+  names: readonly string[],
+  own: CodeVersion,
+  other: CodeVersion,
+): FunctionFlow {
+  const surplus = (key: "code" | "call", text: string): number =>
+    own.awaits.filter((each) => each[key] === text).length - other.awaits.filter((each) => each[key] === text).length;
+  const isMissed = (key: "code" | "call", term: CodeTerm): boolean => surplus(key, spellTerm(term, names)) < 0;
+  const points = [...flow.points];
+  const awaits = flow.awaits.map((each): FlowAwait => {
+    const { code, call } = own.points[each.point] as CodeAwait;
+    const form =
+      each.inlined?.find(([term]) => isMissed("code", term)) ??
+      each.inlined?.find(([, term]) => isMissed("call", term) && surplus("call", call) > 0);
+    if (form === undefined || surplus("code", code) <= 0) return each;
+    points[each.point] = { ...points[each.point]!, term: form[0] };
+    return { ...each, call: form[1] };
+  });
+  return { ...flow, points, awaits };
 }
 
 export function codeVersionOf(flow: FunctionFlow, names: readonly string[] = flow.names): CodeVersion {

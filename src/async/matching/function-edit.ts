@@ -20,6 +20,7 @@ import {
   codeVersionOf,
   fixedBlocksOf,
   haveOppositeConditions,
+  inlinedFor,
   precedes,
   spellTerm,
 } from "./code-version.ts";
@@ -67,7 +68,9 @@ export class FunctionEdit {
       this.old = reconstructVersion(stored, inner, awaits, renames);
     } else {
       this.#names = currentNames(stored.flow, flow, renames);
-      this.old = codeVersionOf(stored.flow, this.#names);
+      const old = codeVersionOf(stored.flow, this.#names);
+      this.old = codeVersionOf(inlinedFor(stored.flow, this.#names, old, this.current), this.#names);
+      this.current = codeVersionOf(inlinedFor(flow, flow.names, this.current, old));
     }
     this.pairs = pairAwaits(this.old, this.current);
   }

@@ -342,6 +342,7 @@ class AsyncModule {
     const known = new Map<Node, CompiledInner>();
     const storage = new Storage(variables);
     const sites = new AwaitSites(code, outermost, storage, "plain");
+    const reachable = { methods: owner.definitions, functions: this.#functions, constants: owner.constants };
     let flow: FlowWriter | undefined;
     const flowName = `${this.#prefix}W${this.#frameClassCount + 1}`;
     const unit: AsyncUnit = {
@@ -376,14 +377,12 @@ class AsyncModule {
         definitions.titles.add(title);
         definitions.steps.push(step, ...output.step, ",\n");
         for (const point of output.resumePoints) {
-          flow ??= new FlowWriter(outermost, variables, sites, owner.constants);
+          flow ??= new FlowWriter(outermost, variables, sites, reachable);
           flow.add(position, point);
         }
         // The outermost function is finished last. Its inner functions share its description.
         if (node === outermost && flow !== undefined) {
-          const texts = [flow.flow(name, hash, owner.definitions, this.#functions), flow.hints(lineOf)].map((each) =>
-            JSON.stringify(each),
-          );
+          const texts = [flow.flow(name, hash), flow.hints(lineOf)].map((each) => JSON.stringify(each));
           definitions.calls.unshift(`const ${flowName}=()=>${JSON.stringify(texts)};`);
         }
         const described =

@@ -2,7 +2,7 @@
  * Describes which call an `await` waits for, leaving out the call's arguments. A suspended function has already made
  * its call, so it can resume in new code that passes other arguments (async/moved-frames.ts).
  */
-import { bare, forEachChild, isFunction, keyName, type Node } from "../text/ast.ts";
+import { bare, isFunction, keyName, mapChildren, type Node } from "../text/ast.ts";
 
 /**
  * Some functions of MaceKen and of the language wrap the call that matters, or take an effect's name. This gives the
@@ -60,17 +60,7 @@ export function withoutTimeLimits(node: Node): Node {
   const isLimit =
     endOfPath(callee) === "within" && (callee.type === "Identifier" || endOfPath(callee.object) === "turn");
   if (isLimit && args.length === 2) return withoutTimeLimits(bare(args[1]));
-  let copy = node;
-  forEachChild(node, (child) => {
-    const changed = withoutTimeLimits(child);
-    if (changed === child) return;
-    const replace = (value: unknown): unknown => {
-      if (Array.isArray(value)) return value.map(replace);
-      return value === child ? changed : value;
-    };
-    copy = Object.fromEntries(Object.entries(copy).map(([key, value]) => [key, replace(value)])) as Node;
-  });
-  return copy;
+  return mapChildren(node, withoutTimeLimits);
 }
 
 function decidingArgument(call: Node): Node | undefined {

@@ -5,7 +5,7 @@
  */
 import type { CodeTerm, FlowHints } from "../../base/frame-class.ts";
 import { contentHash } from "../../base/hash.ts";
-import { bare, keyName, type Node } from "../text/ast.ts";
+import { bare, forEachChild, keyName, type Node } from "../text/ast.ts";
 import { type Scope, Scopes, type Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
 import { isDurable } from "./async-storage.ts";
@@ -30,17 +30,17 @@ export class CodeTerms {
 
   constructor(variables: Variables) {
     this.#variables = variables;
-    for (const node of variables.parents.keys()) {
-      const property = propertyOf(node);
-      if (property !== undefined && bare(node["object"]).type === "ThisExpression")
-        this.#members.set(property, `.${keyName(property)}`);
-    }
-    for (const node of variables.parents.keys()) {
-      if (node.type !== "CallExpression") continue;
-      const callee = bare(node["callee"]);
-      const name = callee.type === "Identifier" ? callee : propertyOf(callee);
-      if (name !== undefined) this.#members.set(name, `${keyName(name)}()`);
-    }
+  }
+
+  /** Finds the callees and fields in some code. Call it before you ask for a term of that code. */
+  addMembers(node: Node): void {
+    forEachChild(node, (child) => this.addMembers(child));
+    const property = propertyOf(node);
+    if (property !== undefined && bare(node["object"]).type === "ThisExpression")
+      this.#members.set(property, `.${keyName(property)}`);
+    const callee = node.type === "CallExpression" ? bare(node["callee"]) : undefined;
+    const name = callee?.type === "Identifier" ? callee : callee && propertyOf(callee);
+    if (name !== undefined) this.#members.set(name, `${keyName(name)}()`);
   }
 
   indexOf(name: Variable | string): number {

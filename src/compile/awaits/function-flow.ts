@@ -12,15 +12,15 @@ import {
   functionHashOf,
   type InitialValue,
 } from "../../base/frame-class.ts";
-import { actionsOf } from "../actions/function-actions.ts";
-import { forEachChild, isFunction, isLoop, type Node, someChild } from "../text/ast.ts";
+import { actionsOf, type ReachableCode } from "../actions/function-actions.ts";
+import { hasReturn, inlineHelpers } from "../actions/returned-calls.ts";
+import { forEachChild, isFunction, isLoop, type Node } from "../text/ast.ts";
 import type { Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
 import { isDurable } from "./async-storage.ts";
 import { awaitedBy, outlineOf, withoutTimeLimits } from "./await-calls.ts";
 import type { AwaitSites } from "./await-sites.ts";
 import { CodeTerms, namelessHashOf } from "./code-terms.ts";
-import type { Constants } from "./constant-folding.ts";
 import { FlowPoints } from "./flow-points.ts";
 import { FirstValues } from "./initial-values.ts";
 import type { Slot } from "./step-text.ts";
@@ -36,6 +36,9 @@ export interface ResumePoint {
 /** The methods of a class or the functions of a module, by name. */
 export type NamedFunctions = ReadonlyMap<string, Node>;
 
+/** An awaited call is followed through this many helpers. */
+const maxHelperDepth = 3;
+
 const hashes = new WeakMap<Node, string>();
 
 /** The hash in the names of the function's classes of frames. */
@@ -46,7 +49,7 @@ export function frameHashOf(fn: Node): string {
 
 export class FlowWriter {
   readonly #outermost: Node;
-  readonly #constants: Constants;
+  readonly #code: ReachableCode;
   readonly #variables: Variables;
   readonly #sites: AwaitSites;
   readonly #terms: CodeTerms;
@@ -56,13 +59,14 @@ export class FlowWriter {
   readonly #awaits: FlowAwait[] = [];
   readonly #hints: AwaitHints[] = [];
 
-  constructor(outermost: Node, variables: Variables, sites: AwaitSites, constants: Constants) {
+  constructor(outermost: Node, variables: Variables, sites: AwaitSites, code: ReachableCode) {
     this.#outermost = outermost;
-    this.#constants = constants;
-    this.#firstValues = new FirstValues(variables, constants);
+    this.#code = code;
+    this.#firstValues = new FirstValues(variables, code.constants);
     this.#variables = variables;
     this.#sites = sites;
     this.#terms = new CodeTerms(variables);
+    this.#terms.addMembers(outermost);
     this.#points = new FlowPoints(outermost, variables, this.#terms);
     this.#text = this.#terms.dictionaryText(outermost);
   }
@@ -78,6 +82,7 @@ export class FlowWriter {
         ? [[this.#sites.hashOf(content.node), terms.of(content.node).term] as const]
         : [],
     );
+    const inlined = this.#inlinedForms(awaited);
     this.#awaits.push({
       inner,
       at,
@@ -87,6 +92,7 @@ export class FlowWriter {
       variables: visible.map(([each, content]) => (content.endsWith("?") ? ~terms.indexOf(each) : terms.indexOf(each))),
       ...(withoutTimeLimits(awaited) !== awaited && { limited: terms.withTimeLimits(awaited) }),
       ...(values.length > 0 && { values }),
+      ...(inlined.length > 0 && { inlined }),
     });
     const forms = [...new Set([awaited, withoutTimeLimits(awaited)])];
     const structure = (each: Node): string => this.#sites.structure(each);
@@ -98,7 +104,17 @@ export class FlowWriter {
     });
   }
 
-  flow(name: string, hash: string, methods: NamedFunctions, functions: NamedFunctions): FunctionFlow {
+  #inlinedForms(awaited: Node, depth = 0): NonNullable<FlowAwait["inlined"]> {
+    const form = inlineHelpers(awaited, this.#outermost, this.#code);
+    const outline = (node: Node): string => outlineOf(node, (each) => this.#sites.structure(each));
+    if (depth === maxHelperDepth || outline(form) === outline(awaited)) return [];
+    const terms = this.#terms;
+    terms.addMembers(form);
+    return [[terms.of("await", form).term, terms.ofCall(form)], ...this.#inlinedForms(form, depth + 1)];
+  }
+
+  flow(name: string, hash: string): FunctionFlow {
+    const { methods, functions } = this.#code;
     const { names } = this.#terms;
     const others = [...methods].filter(([each]) => each !== name);
     const ofModule = [...functions].filter(([each]) => this.#variables.free.has(each));
@@ -111,7 +127,7 @@ export class FlowWriter {
       callees: Object.fromEntries(called.map(([each, method]) => [`${each}()`, namelessHashOf(method)])),
       siblings: siblings.map(([each]) => each).sort(),
       twins: siblings.flatMap(([each, method]) => (frameHashOf(method) === hash ? [each] : [])),
-      actions: actionsOf(this.#outermost, this.#points.nodes, { methods, functions, constants: this.#constants }),
+      actions: actionsOf(this.#outermost, this.#points.nodes, this.#code),
     };
   }
 
@@ -178,8 +194,4 @@ export class FlowWriter {
       ...(first.isAssigned && { isAssigned: true }),
     };
   }
-}
-
-function hasReturn(node: Node): boolean {
-  return node.type === "ReturnStatement" || (!isFunction(node) && someChild(node, hasReturn));
 }

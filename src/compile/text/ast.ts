@@ -31,6 +31,21 @@ export function forEachChild(node: Node, visit: (child: Node) => void, except?: 
   }
 }
 
+/** Returns a copy with other children, or the node itself if `map` changes none. */
+export function mapChildren(node: Node, map: (child: Node) => Node): Node {
+  let copy = node;
+  forEachChild(node, (child) => {
+    const changed = map(child);
+    if (changed === child) return;
+    const replace = (value: unknown): unknown => {
+      if (Array.isArray(value)) return value.map(replace);
+      return value === child ? changed : value;
+    };
+    copy = Object.fromEntries(Object.entries(copy).map(([key, value]) => [key, replace(value)])) as Node;
+  });
+  return copy;
+}
+
 export function someChild(node: Node, test: (child: Node) => boolean): boolean {
   let found = false;
   forEachChild(node, (child) => {
