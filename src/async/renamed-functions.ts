@@ -19,6 +19,8 @@ import { type FunctionRenames, isSameButForWrappers } from "./matching/renamed-n
 /** The end of the name of a class of frames, after the class or module of its function. */
 const functionEnding = /(?<=[.#])(#?[^.#/]+)(?:\.(\d+))?@([0-9a-f]{12})$/;
 
+export const goneFunction = "the function does not exist any more";
+
 export interface FunctionName {
   /** The name and hash of the outermost function. */
   readonly name: string;
@@ -116,8 +118,8 @@ function findRenamed(
   if (found.length === 0) found = all.filter(isEditedCopy);
   const names = [...new Set(found.map(({ name }) => name))];
   if (names.length === 1) return called(names[0]!);
-  const gone = "the function does not exist any more";
-  return names.length === 0 ? gone : `${gone}, and it is not certain whether it is ${names.join(" or ")} now`;
+  const doubt = names.length === 0 ? "" : `, and it is not certain whether it is ${names.join(" or ")} now`;
+  return goneFunction + doubt;
 }
 
 const knownRenames = new WeakMap<object, FunctionRenames>();

@@ -58,14 +58,14 @@ const compiledAsyncTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
 const known = new WeakMap<object, ParameterList>();
 
 export function parametersOf(method: object): ParameterList {
-  if (!known.has(method)) known.set(method, listOf(parameterTexts(method)));
+  if (!known.has(method)) known.set(method, listOf(parameterTexts(method), method));
   return known.get(method)!;
 }
 
 /** The parameters that take the arguments of `this.turn.outside`. */
 export function parametersOfEffect(effect: object): ParameterList {
   const wrapped = wrappedFunctionOf(effect);
-  if (wrapped === undefined) return listOf(textsOfPlainEffect(effect));
+  if (wrapped === undefined) return listOf(textsOfPlainEffect(effect), effect);
   const parameters = parametersOf(wrapped);
   return parameters[0] === "..." ? parameters : parameters.slice(1);
 }
@@ -79,6 +79,14 @@ export function parameterNames(method: object): string[] {
 export function parameterNamesOfEffect(effect: object): string[] {
   const wrapped = wrappedFunctionOf(effect);
   return wrapped === undefined ? namesIn(textsOfPlainEffect(effect)) : parameterNames(wrapped).slice(1);
+}
+
+/** The second arguments of the calls of `turn.every` in a class, as they are written. */
+export function schedulesIn(type: object): string[] {
+  const text = Function.prototype.toString.call(type);
+  const calls = [...text.matchAll(/(?<=\bturn\.every)\(/g)];
+  const written = calls.flatMap(({ index }) => splitList(text, index)?.[1] ?? []);
+  return [...new Set(written.map((each) => withoutComments(each).replace(/\s+/g, " ").replace(/, }$/, " }")))];
 }
 
 function namesIn(items: readonly string[] = []): string[] {
@@ -124,10 +132,13 @@ function withoutComments(text: string): string {
   return text.replace(tokens, (token) => (token.startsWith("/") ? "" : token)).trim();
 }
 
-function listOf(items: readonly string[] | undefined): ParameterList {
+function listOf(items: readonly string[] | undefined, callable: object): ParameterList {
   if (items === undefined) return anyArguments;
-  // A minifier leaves no blank behind a comma, and gives the same names to other parameters in each build.
-  const isMinified = items.slice(1).some((item) => /^\S/.test(item));
+  // A minifier leaves no blank behind a comma or around a brace, and gives the same names to other parameters in each build.
+  const isMinified =
+    items.length === 1
+      ? /^[\w$]{1,2}(?:=|$)/.test(items[0]!) && !/\) \{| =>|\{\s/.test(Function.prototype.toString.call(callable))
+      : items.slice(1).some((item) => /^\S/.test(item));
   return items.map((item) => {
     const text = withoutComments(item);
     if (text.startsWith("...")) return "...";

@@ -46,7 +46,11 @@ test("effects have those that take the arguments", () => {
 test("names of a minifier do not count, and a function that hides its parameters takes any", () => {
   const parametersIn = (text: string): unknown => parametersOf(new Function(`return ${text}`)());
   assert.deepEqual(parametersIn("(e,t=1)=>e"), ["", "?"]);
-  assert.deepEqual(parametersIn("async e=>f(e,1)"), ["e"]);
+  assert.deepEqual(parametersIn("async e=>f(e,1)"), [""]);
+  assert.deepEqual(parametersIn("function(e){f(e)}"), [""]);
+  assert.deepEqual(parametersIn("function (ms) { f(ms); }"), ["ms"]);
+  assert.deepEqual(parametersIn("(ms) => f(ms)"), ["ms"]);
+  assert.deepEqual(parametersOfEffect(new Function("return async([e],t)=>f(e)")()), [""]);
   assert.deepEqual(parametersIn("function (a) { return arguments[1]; }"), ["..."]);
   assert.deepEqual(parametersIn("((a) => a).bind(null)"), ["..."]);
 });

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripTypes } from "#maceken/compile/text/strip-types.js";
+import { acceptingLoss } from "../lib/accepted-loss.ts";
 import { builds } from "../lib/builds.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -106,7 +107,9 @@ const different: Record<string, Version> = {
 for (const [how, version] of Object.entries(different))
   test(`a new field whose value may differ is named: ${how}`, () => {
     const node = born(program({ before: declares }));
-    node.restart({ app: programVersion(program({ ...version, before: `${declares}${version.before ?? ""}` })) });
+    const app = programVersion(program({ ...version, before: `${declares}${version.before ?? ""}` }));
+    if (how === "declared") acceptingLoss((acceptLoss) => node.restart({ app, acceptLoss }));
+    else node.restart({ app });
     for (const value of node.value("shop.shown", "revenue") as unknown[])
       assert.ok(value === "missing" || value === undefined, String(value));
     assert.match(notesOf(node), /Order\.revenue is undefined in 1 stored object.*upgraded/);
@@ -167,9 +170,9 @@ test("in TypeScript: declared fields, and parameter properties", () => {
       "commonjs",
     ).code;
   const node = born(version("kept = 1;", "", ""));
-  node.restart({
-    app: programVersion(version("kept = 1; revenue: number;", 'private owner = "ann"', "this.revenue = 100;")),
-  });
+  const app = programVersion(version("kept = 1; revenue: number;", 'private owner = "ann"', "this.revenue = 100;"));
+  const { message } = acceptingLoss((acceptLoss) => node.restart({ app, acceptLoss }));
+  assert.match(message, /: Shop has gained owner, which only a constructor sets/);
   assert.deepEqual(node.value("shop.shown"), [100, undefined]);
   assert.match(notesOf(node), /Shop\.owner is undefined/);
 });

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
+import { acceptingLoss } from "../lib/accepted-loss.ts";
 import { loadFrom } from "../lib/kernel-world/plain-disk.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
@@ -50,7 +51,7 @@ describe("renamedFields", () => {
       assert.deepEqual([first.twice, Object.isFrozen(frozen), Object.hasOwn(frozen, from)], [12, true, false]);
       assert.match(notes(a), new RegExp(`Item: renamed ${from} to ${to}; new twice \\(2 objects\\)`));
       assert.doesNotMatch(notes(a), /has lost/);
-      a.restart({ app: appOf(counter(to)) });
+      a.restart({ app: appOf(`${counter(to)} #other = 9;`) });
       assert.deepEqual(a.value("bank.read"), [6, 5]);
     });
 
@@ -60,7 +61,7 @@ describe("renamedFields", () => {
       a.call("bank.add");
       const table = renaming({ [from]: to, tags: "labels" });
       a.restart({ app: appOf(`${table} ${counter(to)} #other = 1; labels = [];`) });
-      a.restart({ app: appOf(`${counter(to)} labels = [1];`) });
+      a.restart({ app: appOf(`${counter(to)} #other = 1; labels = [1];`) });
       assert.deepEqual(a.value("bank.read"), [6, 5]);
       assert.deepEqual((a.service("bank") as any).items.at(-1).labels, []);
     });
@@ -103,7 +104,7 @@ describe("renamedFields", () => {
 
   it("overwrites nothing if objects have both fields, and says so", () => {
     const a = begin(counter("last", 5));
-    a.restart({ app: appOf(counter("next")) });
+    acceptingLoss((acceptLoss) => a.restart({ app: appOf(counter("next")), acceptLoss }));
     a.restart({ app: appOf(renaming({ last: "next" }) + counter("next")) });
     assert.deepEqual(a.value("bank.read"), [0, 0]);
     assert.match(notes(a), /Item\.last is not renamed in stored objects that have next too/);

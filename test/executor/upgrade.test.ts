@@ -180,13 +180,15 @@ describe("fields that are gone", () => {
         `sum = 5; #secret = "s"; kept = 1; static messages = { secret: true }; secret() { return this.#secret; }`,
       ),
       service(
-        `kept = 1; total = this.sum * 2; upgraded(from) { this.from = from; delete this.sum; }`,
+        `static renamedFields = { "#secret": null }; kept = 1; total = this.sum * 2; upgraded(from) { this.from = from; delete this.sum; }`,
         "{ version: 2 }",
       ),
     );
     assert.deepEqual({ ...bank(a) }, { kept: 1, total: 10, from: 1 });
     assert.ok(
-      notes(a).some((note) => /dropped #secret; no longer declared, still stored: sum \(1 object\)/.test(note)),
+      notes(a).some((note) =>
+        /deleted #secret; new total; no longer declared, still stored: sum \(1 object\)/.test(note),
+      ),
       notes(a).join(),
     );
     a.test.world.takeSnapshot(a.node);
@@ -199,7 +201,7 @@ describe("fields that are gone", () => {
     const { a } = node(
       service("#old = 42;"),
       service(`#old = 0; #now = this.#old; ${read}`),
-      service(`#now = 0; ${read}`),
+      service(`static renamedFields = { "#old": null }; #now = 0; ${read}`),
     );
     assert.equal(a.value("bank.read"), 42);
     a.restart();
@@ -207,7 +209,9 @@ describe("fields that are gone", () => {
   });
 
   it("a snapshot after a change of #private fields holds what it should, though nothing was written since", () => {
-    const item = (fields: string): string => `class Item { ${fields} all() { return ${fields
+    const item = (
+      fields: string,
+    ): string => `class Item { static renamedFields = { "#a": null }; ${fields} all() { return ${fields
       .match(/#\w+/g)!
       .map((name) => `this.${name}`)
       .join(" + ")}; } }

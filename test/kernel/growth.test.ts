@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { acceptingLoss } from "../lib/accepted-loss.ts";
 import { seed } from "../lib/seed.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
@@ -148,7 +149,7 @@ describe("new fields of many objects", () => {
       ]);
     }
     // Without them, they are gone, and the next version that has them begins anew.
-    a.restart({ app: programVersion(v1) });
+    acceptingLoss((acceptLoss) => a.restart({ app: programVersion(v1), acceptLoss }));
     a.restart({ app: programVersion(program(secrets("9"))) });
     a.restart();
     assert.deepEqual(sizes()[0], [1, 9, undefined]);

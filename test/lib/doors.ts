@@ -33,6 +33,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "children",
     "class-record",
     "class-registry",
+    "class-resolver",
     "constants",
     "constructed-fields",
     "copy-image",
@@ -100,6 +101,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "promise-joins",
     "ready-jobs",
     "rejections",
+    "renamed-functions",
     "run-trace",
     "same-awaits",
     "sending-blocks",
@@ -300,6 +302,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "start-check",
     "suspended-fates",
     "upgrade-facts",
+    "upgrade-harm",
   ],
   protocol: [
     "channel",

@@ -17,7 +17,10 @@ import { sortedFileNumbers, sortedPath } from "./kernel-world/sorted-storage.ts"
 import { KernelWorld } from "./kernel-world/world.ts";
 
 export type KernelSetting = Partial<
-  Pick<KernelOptions, "limits" | "sleepsNow" | "audit" | "random" | "memory" | "programHash" | "helpersHash">
+  Pick<
+    KernelOptions,
+    "limits" | "sleepsNow" | "audit" | "random" | "memory" | "programHash" | "helpersHash" | "keepsOutline"
+  >
 >;
 export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition" | "mustRead">>;
 

@@ -72,10 +72,20 @@ export class TestNode {
   }
 
   /** Dies with nothing unsynced kept, and starts again, maybe later and with another app. */
-  restart({ app, takesBack, ...options }: { downMs?: number; app?: unknown; takesBack?: number } = {}): void {
+  restart({
+    app,
+    takesBack,
+    acceptLoss,
+    ...options
+  }: {
+    downMs?: number;
+    app?: unknown;
+    takesBack?: number;
+    acceptLoss?: string | undefined;
+  } = {}): void {
     const { world } = this.test;
     world.crash(this.node, "none");
-    Object.assign(this.node.options, { takesBack }, app === undefined ? {} : { app });
+    Object.assign(this.node.options, { takesBack, acceptLoss }, app === undefined ? {} : { app });
     world.nowMs += options.downMs ?? 0;
     world.start(this.node);
     this.test.pass(50);

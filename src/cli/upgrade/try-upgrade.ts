@@ -52,6 +52,11 @@ import { newIncarnation } from "../../node/process/random-name.ts";
 import { hashesOfProgram } from "../../node/process/program-hash.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import { parseConsent } from "../../executor/start/repeated-upgrade.ts";
+import type { StartFindings } from "../../executor/start/start-check.ts";
+import { rhythmOf } from "../../observe/state/timers.ts";
+import { LastOutline } from "../../turn/state/code-outline.ts";
+import type { TimerState } from "../../turn/state/node-state.ts";
+import { type CodeChanges, compareCode } from "./code-changes.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;
@@ -60,7 +65,7 @@ const minObjectsForPause = 20_000;
 /** A rough figure for small keys with three lists. Awake keys have no trial of their own that could be timed. */
 const passMsPerAwakeKey = 0.1;
 
-export interface UpgradeTrial {
+export interface UpgradeTrial extends Omit<CodeChanges, "warnings"> {
   readonly node: string;
   /** The last turn of the copy. */
   readonly turn: number;
@@ -118,6 +123,8 @@ export interface UpgradeTrial {
   readonly repeatedVersion?: number | undefined;
   /** The work that waits at present. What becomes of suspended calls is in `suspended`, and what is lost in `deadLetters`. */
   readonly waiting: PendingReport;
+  /** The periodic timers that get another schedule, by their method, with one example. Empty in a quick trial. */
+  readonly changedTimers: readonly ChangedTimers[];
   /** Harm that is likely. The node starts all the same, and `--strict` fails. */
   readonly warnings: readonly UpgradeWarning[];
   /** Messages that the program logged, and the notes of the start other than `warnings`. */
@@ -128,11 +135,18 @@ export interface UpgradeTrial {
   readonly error: MaceKenError | null;
 }
 
+export interface ChangedTimers {
+  readonly target: string;
+  readonly example: string;
+  readonly count: number;
+}
+
 export interface TrialOptions {
   /** The app may be older than the data. A number allows that only for the data of this version. */
   readonly takesBack?: number | undefined;
   /** As in `startNode`. */
   readonly repeatUpgrade?: string | undefined;
+  readonly acceptLoss?: string | undefined;
   readonly part?: NodePart | undefined;
   /**
    * With this function, all sleeping keys are tried, which takes time in proportion to their number. Without it only a sample is, and a
@@ -176,6 +190,7 @@ function tryWith(
     ...hashesOfProgram(app),
     takesBack,
     repeatConsentAt: parseConsent(options.repeatUpgrade),
+    acceptLoss: options.acceptLoss,
     sorted,
   });
   const loader = new KernelLoader(kernel);
@@ -208,11 +223,17 @@ function tryWith(
   let waiting: PendingReport | undefined;
   let takenBack: number | undefined;
   const heldLists = new HeldLists(app);
+  let ofCode: CodeChanges = { goneAwaits: [], changedSchedules: [], warnings: [] };
+  let timers: readonly TimerState[] = [];
   let reportMs = 0;
   let pauseMs: number | undefined;
   loader.beforeCheck((state) => {
     const startMs = performance.now();
-    if (onProgress !== undefined) heldLists.addAwake(state);
+    if (onProgress !== undefined) {
+      heldLists.addAwake(state);
+      ofCode = compareCode(new LastOutline(state), app, loader.findings.findGoneAwaits!());
+      timers = [...state.timers.values()];
+    }
     ({ takenBack } = state);
     waiting = pendingOfNode(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, kernel.view.keys, loader.findings.sleeperPlan!);
@@ -280,7 +301,9 @@ function tryWith(
       (peer) => indexOfPart(part, peer) === undefined,
     ),
     refused: error === null ? messages.refusedBy(kernel.view.state, peerAt, loader.findings.sleeperPlan) : [],
-    warnings: facts.warnings,
+    ...ofCode,
+    changedTimers: [],
+    warnings: [...facts.warnings, ...ofCode.warnings],
     notes: effects.flatMap((effect) =>
       effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
     ),
@@ -296,7 +319,20 @@ function tryWith(
       : trySleepers(new SleeperFindings(kernel.view.state, app, trials, onWoken), trials, onProgress);
   const ofLists = census && findingsOf(census, passMsPerKey(kernel.view, performance.now() - trialsBeganMs));
   const isComplete = !("sleeping" in asleep) && facts.changesAsleep.length === 0;
-  return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), ...ofLists };
+  const changedTimers = error !== null || onProgress === undefined ? [] : changedTimersOf(loader.findings, timers);
+  return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), ...ofLists, changedTimers };
+}
+
+function changedTimersOf(findings: StartFindings, awake: readonly TimerState[]): ChangedTimers[] {
+  const all = new Map<string, ChangedTimers>();
+  const rhythm = (timer?: TimerState): string =>
+    timer === undefined ? "cancelled" : rhythmOf({ periodMs: timer.periodMs, ...timer.timetable });
+  findings.findChangedTimers!(awake, (target, before, now) => {
+    if (rhythm(before) === rhythm(now)) return;
+    const { example = `${rhythm(before)} -> ${rhythm(now)}`, count = 0 } = all.get(target) ?? {};
+    all.set(target, { target, example, count: count + 1 });
+  });
+  return [...all.values()];
 }
 
 function trySleepers(

@@ -42,7 +42,9 @@ export const command: CommandSpec = {
     `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
     "`who waits` says for each rebuilt list whose requests would wait, for how many keys, and how to avoid that.",
     "`classes` also counts objects that were removed from the state after the last snapshot.",
-    "`warnings` names likely problems that do not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
+    "`warnings` names likely problems that do not prevent the start, such as a parameter of an effect that has a new name. Use --strict in scripts.",
+    "`gone awaits` names where a call of the running code could not go on, whether or not one waits there now.",
+    "`schedules` names the periodic timers whose schedule has changed, in the code and in the data.",
     "Every sleeping key is woken on the copy, one at a time. `sleeping` names the keys that could not wake; if there are any,",
     `the exit code is ${exitCode.appFailed}.`,
     "",
@@ -57,6 +59,7 @@ export const command: CommandSpec = {
     "dry-run": { type: "boolean", help: "required: this command never changes the data" },
     "take-back-from": { type: "number", value: "VERSION", help: "try an older app on data of this newer version" },
     "repeat-upgrade": { type: "string", value: "TIME", help: "let upgraded() run again after a take-back, as in run" },
+    "accept-loss": { type: "string", value: "WORDS", help: "accept the loss that a refusal has listed, as in run" },
     strict: { type: "boolean", help: `exit code ${exitCode.appFailed} also if there are warnings` },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -81,7 +84,8 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       progress.show((performance.now() - beganMs) / 1000, index === undefined ? text : `part ${index}: ${text}`);
     };
     const takesBack = input.numbers["take-back-from"];
-    const options = { takesBack, repeatUpgrade: input.values["repeat-upgrade"], part, onProgress };
+    const { "repeat-upgrade": repeatUpgrade, "accept-loss": acceptLoss } = input.values;
+    const options = { takesBack, repeatUpgrade, acceptLoss, part, onProgress };
     const own = await readBesideNode(path, (disk) => tryUpgrade(path, app, options, disk)).finally(() =>
       progress.clear(),
     );
@@ -159,6 +163,13 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
   section("suspended", trial.suspended.map(formatSuspendedFate));
+  section("gone awaits", trial.goneAwaits);
+  section("schedules", [
+    ...trial.changedSchedules,
+    ...trial.changedTimers.map(
+      ({ target, example, count }) => `${target}  ${countOf(count, "timer")}, such as ${example}`,
+    ),
+  ]);
   const hasOtherData = fromVersion !== toVersion || trial.classes.length > 0;
   if (
     error === null &&

@@ -60,8 +60,8 @@ export function persistentFields(
     const isPrivate = name.startsWith("#");
     if (used.every((each) => temporaries.has(each)))
       fields.set(name, { key: name, value, temporaries: used, isAssigned: !isPrivate && (known?.isAssigned ?? true) });
-    else if (isPrivate && known === undefined)
-      fields.set(name, { key: name, value: null, temporaries: [], isAssigned: false });
+    else if ((isPrivate || isDeclared) && known === undefined)
+      fields.set(name, { key: name, value: null, temporaries: [], isAssigned: !isPrivate });
   }
   for (const [name, value] of writes.fields) {
     const known = fields.get(name);

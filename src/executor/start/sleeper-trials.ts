@@ -190,7 +190,7 @@ export class SleeperTrials {
 
   /** A new field is no sign of a rename if the upgrade has set it in any key. */
   #unlessSet(risk: FieldRisk): FieldRisk[] {
-    if (risk.kind !== "replaced") return [risk];
+    if (risk.kind !== "replaced" && risk.kind !== "unset") return [risk];
     const added = risk.added.filter((field) => !this.#setFields.has(`${risk.className} ${field}`));
     return added.length === 0 ? [] : [{ ...risk, added }];
   }

@@ -17,7 +17,9 @@ import {
   problemOfEffects,
 } from "../../turn/work/outdated-arguments.ts";
 import { applyFates } from "../../turn/work/outdated-frames.ts";
+import { findChangedTimers, type OnChangedTimer } from "./changed-timers.ts";
 import { renamedKindNotes } from "./check-keys.ts";
+import { findGoneAwaits } from "./gone-awaits.ts";
 import { ChangesOfStart } from "./key-changes.ts";
 import { missingEffectNotes } from "./missing-effects.ts";
 import { livenessOfKeys, liveRoots } from "./live-roots.ts";
@@ -39,9 +41,9 @@ import {
   type UpgradeWarning,
   warningNote,
 } from "./upgrade-facts.ts";
-import { distinct, judgeHarm } from "./upgrade-harm.ts";
+import { distinct, judgeHarm, refuses, requireNoLoss } from "./upgrade-harm.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../../turn/state/code-outline.ts";
-import { type NodeState, ReplyState } from "../../turn/state/node-state.ts";
+import { type NodeState, ReplyState, type TimerState } from "../../turn/state/node-state.ts";
 import type { KeySource } from "../../keys/view/key-source.ts";
 import { KeyView } from "../../keys/view/key-view.ts";
 import { sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
@@ -55,6 +57,7 @@ export interface StartCheckOptions {
   readonly part?: NodePart | undefined;
   readonly takesBack?: number | undefined;
   readonly repeatConsentAt?: number | undefined;
+  readonly acceptLoss?: string | undefined;
   readonly keepsOutline?: boolean | undefined;
 }
 
@@ -69,6 +72,10 @@ export interface StartFindings {
   sleeperPlan?: SleeperPlan;
   /** Tries the upgrade of sleeping keys. It is set at the end of a start that succeeds, if any key sleeps. */
   sleeperTrials?: SleeperTrials;
+  /** Returns the awaits of the code that ran last at which a call could not go on. It is set together with `upgrade`. */
+  findGoneAwaits?(): string[];
+  /** Reports the timers whose schedule the new code changes, given those of the heap before the start. It is set at the end of the start. */
+  findChangedTimers?(awake: readonly TimerState[], found: OnChangedTimer): void;
 }
 
 export class StartCheck {
@@ -81,6 +88,8 @@ export class StartCheck {
   #last: LastCode | undefined;
   /** The stored calls of sleeping keys whose arguments may no longer fit, by their tags. */
   readonly #problems = new Map<string, ArgumentProblem>();
+  /** The harm in the heap. If keys sleep, it is judged together with theirs, so that one refusal lists all losses. */
+  #harm: readonly UpgradeWarning[] = [];
   #mayChangeSleepers = false;
   #rolledBackFrames: readonly string[] = [];
 
@@ -114,6 +123,8 @@ export class StartCheck {
     this.#last = {
       // In a rollback, the older program's constructors say nothing about what the newer one has stored.
       constructed: state.version > app.version ? undefined : state.constructed,
+      isTakenBack: state.version > app.version,
+      hasOutline: state.outline !== undefined,
       kindOf: (className, field) => outline.kind(className, field),
     };
     return this.#loader.finish((reply) => onReply(reply as ReplyState), {
@@ -135,6 +146,7 @@ export class StartCheck {
     // A commit need not raise the version, so it can also be taken back under the same one.
     const isRollback = app.version <= state.version && takesBack === state.version;
     this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
+    this.findings.findGoneAwaits = () => findGoneAwaits(this.#outline!, this.#loader.classes.names, isRollback);
     const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
     this.findings.sleeperPlan = sleepers;
     const constants = [...this.#loader.changedConstants, ...sleepers.changedConstants];
@@ -212,7 +224,9 @@ export class StartCheck {
       sleepingServices,
       left: risks.left,
       checkHarm: () => {
-        for (const note of this.#addWarnings(judgeHarm(state, risks.find(), work))) this.#note(note);
+        this.#harm = judgeHarm(state, risks.find(), work);
+        if (sleepers.code.services.size === 0) requireNoLoss(this.#harm, this.#options.acceptLoss);
+        for (const note of this.#addWarnings(this.#harm)) this.#note(note);
         for (const note of missingEffectNotes(state, app, survey.suspects.effects)) this.#note(note);
         if (keepsOutline !== false) noteOutline(state, app);
       },
@@ -231,8 +245,9 @@ export class StartCheck {
   /** Returns the notes about sleeping keys. The restart turn has run, but its record is dropped if this throws. */
   judgeSleepers(clock: () => TurnClock): StartNote[] {
     const sleepers = this.findings.sleeperPlan!;
-    if (sleepers.code.services.size === 0) return [];
     const executor = this.#executor;
+    this.findings.findChangedTimers = (awake, found) => findChangedTimers(executor, clock, sleepers.code, awake, found);
+    if (sleepers.code.services.size === 0) return [];
     const { setFields } = this.#loader.risks!;
     const trials = new SleeperTrials(sleepers, {
       executor,
@@ -243,6 +258,7 @@ export class StartCheck {
     });
     if (this.#mayChangeSleepers) trials.tryExamples();
     trials.requireNoHarm();
+    requireNoLoss([...this.#harm, ...trials.warnings()], this.#options.acceptLoss);
     const notes = this.#addWarnings(trials.warnings());
     this.findings.sleeperTrials = trials;
     return [...notes, ...passNotes(countDueKeys(executor.state))];
@@ -252,7 +268,7 @@ export class StartCheck {
   #addWarnings(more: readonly UpgradeWarning[]): StartNote[] {
     const { findings } = this;
     const known = findings.upgrade!.warnings;
-    const warnings = distinct([...known, ...more]);
+    const warnings = distinct([...known, ...more.filter((each) => !refuses(each, this.#options.acceptLoss))]);
     const notes = warnings.slice(known.length).map(warningNote);
     findings.upgrade = { ...findings.upgrade!, warnings };
     findings.warningNotes = [...findings.warningNotes, ...notes];

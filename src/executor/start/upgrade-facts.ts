@@ -12,13 +12,15 @@ export interface StartNote {
   readonly code?: string;
 }
 
-/** Harm that is likely, but no reason to refuse the start. `upgrade --dry-run --strict` fails on it. */
+/** Harm that is likely. `upgrade --dry-run --strict` fails on it. */
 export interface UpgradeWarning {
   /** A stable name for programs that read `--json`, such as "field-replaced". */
   readonly kind: string;
   /** The message has no counts and no keys, so that it is the same in all parts of a node. */
   readonly message: string;
   readonly remedy: string;
+  /** If this is set, the harm refuses the start unless the option `acceptLoss` lists this word. */
+  readonly loss?: string;
 }
 
 export interface UpgradeFacts {

@@ -1,10 +1,11 @@
 /**
- * Judges at the end of the first turn whether new code harms the stored data. Certain harm refuses the start; likely harm,
- * and harm that an earlier start has done already, become warnings. heap/loading/field-risks.ts and
+ * Judges at the end of the first turn whether new code harms the stored data. A loss that this start's change of code would cause
+ * refuses it. Other harm, and harm that an earlier start has done already, become warnings. heap/loading/field-risks.ts and
  * turn/work/outdated-arguments.ts find the facts.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { shortName } from "../../heap/classes/class-record.ts";
+import { contentHash } from "../../base/hash.ts";
+import { isOfLibrary, shortName } from "../../heap/classes/class-record.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { FieldRisk, FoundRisk } from "../../heap/loading/field-risks.ts";
 import { maxArguments, minArguments, type ParameterList } from "../../service/parameters.ts";
@@ -30,6 +31,28 @@ export function requireNoCertainHarm(risks: readonly FieldRisk[]): void {
     const list = certain.map(({ message }) => message);
     throw new MaceKenError("MK_FIELD_HIDES_MEMBER", list.join("; "), { details: list, remedy: certain[0]!.remedy });
   }
+}
+
+/** `accepted`: the option `acceptLoss`. Errors: MK_UPGRADE_FAILED. */
+export function requireNoLoss(warnings: readonly UpgradeWarning[], accepted: string | undefined): void {
+  const losses = distinct(warnings).filter((each) => refuses(each, accepted));
+  if (losses.length === 0) return;
+  const list = losses.map(({ message }) => message);
+  const words = [...new Set([accepted, ...losses.map(({ loss }) => loss)])].filter(Boolean).join();
+  const accept = `To accept this loss instead, as in a rollback, add --accept-loss ${words} (in startNode, acceptLoss: "${words}").`;
+  throw new MaceKenError("MK_UPGRADE_FAILED", `this code would lose or misread stored data: ${list.join("; ")}`, {
+    details: list,
+    remedy: [...new Set(losses.map(({ remedy }) => remedy)), accept, "The data are unchanged."].join(" "),
+  });
+}
+
+export function refuses({ loss }: UpgradeWarning, accepted = ""): boolean {
+  return loss !== undefined && !accepted.split(",").includes(loss);
+}
+
+/** The word names one change of the code, so it accepts no other if it stays in a command. */
+function asLoss(warning: UpgradeWarning, change: string = warning.message): UpgradeWarning {
+  return { ...warning, loss: contentHash(change).slice(0, 8) };
 }
 
 export function distinct(warnings: readonly UpgradeWarning[]): UpgradeWarning[] {
@@ -67,9 +90,16 @@ function reachableRisks(state: NodeState, found: readonly FoundRisk[]): FieldRis
 }
 
 export function fieldWarning(risk: FieldRisk): UpgradeWarning {
+  const isLoss = risk.kind === "retyped" ? risk.isNew : risk.kind !== "hiding" && risk.kind !== "blocked";
+  return isLoss && !isOfLibrary(risk.className) ? asLoss(describeRisk(risk)) : describeRisk(risk);
+}
+
+function describeRisk(risk: FieldRisk): UpgradeWarning {
   const type = shortName(risk.className);
   const declare = (from: string, to: string | null): string =>
     `\`static renamedFields = { ${/^[\w$]+$/.test(from) ? from : JSON.stringify(from)}: ${JSON.stringify(to)} }\``;
+  const rename = (from: string, added: readonly string[]): string =>
+    declare(from, added.find((to) => to.startsWith("#") === from.startsWith("#")) ?? added[0]!);
   switch (risk.kind) {
     case "hiding": {
       const { field, member, isNew } = risk;
@@ -86,9 +116,24 @@ export function fieldWarning(risk: FieldRisk): UpgradeWarning {
       return {
         kind: "field-replaced",
         message: `${type} has lost ${gone.join(", ")} and gained ${added.join(", ")}: if this is a rename, the stored values are not carried over`,
-        remedy: `To rename, write ${declare(gone[0]!, added[0]!)} in ${type}. If the fields are unrelated, write null in place of the new name, which deletes the old field.`,
+        remedy: `To rename, write ${rename(gone[0]!, added)} in ${type}. If the fields are unrelated, write null in place of the new name, which deletes the old field.`,
       };
     }
+    case "dropped": {
+      const { field, added } = risk;
+      const toRename = added.length === 0 ? "" : `To rename, write ${rename(field, added)} in ${type}. `;
+      return {
+        kind: "field-dropped",
+        message: `${type} has lost ${field}, whose stored values are dropped`,
+        remedy: `${toRename}To delete the values, write ${declare(field, null)} in ${type}.`,
+      };
+    }
+    case "unset":
+      return {
+        kind: "field-unset",
+        message: `${type} has gained ${risk.added.join(", ")}, which only a constructor sets, so stored objects have undefined there`,
+        remedy: `Write \`${risk.added[0]} = …\` in ${type}, if need be with undefined. Or raise the app's version, and set the value in \`upgraded\`.`,
+      };
     case "blocked":
       return {
         kind: "field-not-renamed",
@@ -111,7 +156,8 @@ function withArticle(kind: string): string {
   return `${kind === "array" ? "an" : "a"} ${kind}`;
 }
 
-export function workWarning({ work, target, problem, count, before, now }: ArgumentProblem): UpgradeWarning {
+export function workWarning(found: ArgumentProblem): UpgradeWarning {
+  const { work, target, problem, count, before, now, isMisread } = found;
   if (problem === "yields" || problem === "returns")
     return {
       kind: "parameters-changed",
@@ -122,17 +168,30 @@ export function workWarning({ work, target, problem, count, before, now }: Argum
       remedy: "Use a new name, and keep the old effect until this work is done.",
     };
   const stored = `${work} has ${count} stored ${count === 1 ? "argument" : "arguments"} for ${target}`;
-  const change =
-    problem === "moved"
-      ? `whose parameters have changed from ${listText(before!)} to ${listText(now)}`
-      : problem === "missing"
-        ? `which now needs ${minArguments(now)}: ${listText(now)}`
-        : `which now takes ${maxArguments(now)}: ${listText(now)}`;
+  const needs = problem === "missing" ? `needs ${minArguments(now)}` : `takes ${maxArguments(now)}`;
+  const message = `${stored}, which now ${needs}: ${listText(now)}`;
+  const warning =
+    problem === "moved" || problem === "renamed"
+      ? parameterWarning(stored, found)
+      : { kind: "parameters-changed", message, remedy: keepParameters };
+  return isMisread ? asLoss(warning, `${target} ${before} ${now}`) : warning;
+}
+
+const keepParameters =
+  "Keep the old parameters, and add new ones at the end with default values. Or use a new name, and keep the old function until this work is done.";
+
+/** `subject` names the work and its function. */
+export function parameterWarning(
+  subject: string,
+  { target, before = [], now }: Pick<ArgumentProblem, "target" | "before" | "now">,
+): UpgradeWarning {
+  const pairs = before.map((name, position) => [name, now[position] ?? ""].map((each) => each.replace(/[?.]+$/, "")));
+  const renames = pairs.filter(([from, to]) => from && to && from !== to).map(([from, to]) => `${from}: "${to}"`);
+  const declare = ` If only the names have changed, and no meaning or position, write \`renamedParameters: { "${target}": { ${renames.join(", ")} } }\` in app().`;
   return {
     kind: "parameters-changed",
-    message: `${stored}, ${change}`,
-    remedy:
-      "Keep the old parameters, and add new ones at the end with default values. Or use a new name, and keep the old function until this work is done.",
+    message: `${subject}, whose parameters have changed from ${listText(before)} to ${listText(now)}`,
+    remedy: keepParameters + (renames.length > 0 ? declare : ""),
   };
 }
 

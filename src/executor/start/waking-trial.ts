@@ -8,10 +8,13 @@ import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { describeFailure } from "../../keys/sleep/woken-upgrade.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { WakingWatch } from "../../turn/current/entered-keys.ts";
+import type { TimerState } from "../../turn/state/node-state.ts";
 
 export interface WakingTrial extends WakingWatch {
   /** Called before the turn is undone, unless it has failed or the key is being erased. */
   done(subgraph: StoredSubgraph, outputs: TurnOutputs): void;
+  /** If this is given, the key may be awake, and its `restarted()` runs too. Gets the periodic timers that it has then. */
+  restarted?(timers: readonly TimerState[]): void;
 }
 
 /** Returns why the key cannot wake; undefined if it can. */
@@ -30,6 +33,11 @@ export function wakeOnTrial(
   try {
     turn.entered.beginTrial({ ...trial, loaded });
     keyed.wake(turn, name);
+    const service = trial.restarted && turn.state.keyed!.get(name);
+    if (service !== undefined) {
+      keyed.enter(turn, service);
+      trial.restarted!([...turn.periodicTimersOf(service).set]);
+    }
     turn.settleSends();
     finishEntered(turn, keyed.indexes, heap);
     if (turn.entered.currentKey !== undefined) heap.tryCommit();

@@ -104,6 +104,11 @@ export interface ClassMembers {
   readonly heedsReviving?: boolean;
 }
 
+/** Whether the class is one of MaceKen's ready-made services, whose changes a program can neither cause nor declare. */
+export function isOfLibrary(className = ""): boolean {
+  return /^maceken\/(?:library|better-auth)\//.test(className);
+}
+
 export const recordOfPrototype = new WeakMap<object, ClassRecord>();
 
 export class ClassRecord {

@@ -16,7 +16,8 @@ import { type Shape, type StoredClass, sameKeys } from "../objects/shapes.ts";
 
 export class StoredClasses {
   readonly #standIns = new Map<string, StandInRecord>();
-  readonly #names = new Set<string>();
+  /** The names of all classes in the log, in the order in which they were first stored. */
+  readonly names = new Set<string>();
   /** The classes whose present notes the log has had so far. */
   readonly #withEqualNotes = new Set<ClassRecord>();
   readonly #privates = new Map<Shape, PrivatesPlan>();
@@ -28,7 +29,7 @@ export class StoredClasses {
 
   /** Errors: MK_CLASS_AMBIGUOUS. */
   readonly resolve: ClassResolver = (name, classes, kind, keys) => {
-    this.#names.add(name);
+    this.names.add(name);
     const resolved = resolveClass(name);
     const found =
       resolved instanceof ClassRecord && isUnrelatedNamesake(resolved, name, classes, keys) ? none : resolved;
@@ -42,7 +43,7 @@ export class StoredClasses {
       standIn.successor = successor;
       standIn.isSuccessorOlder = successor !== undefined && this.#withEqualNotes.has(successor);
       standIn.allMissing = this.#standIns;
-      standIn.allNames = this.#names;
+      standIn.allNames = this.names;
       this.#standIns.set(name, standIn);
     }
     for (const { className, privates, fields } of classes) {

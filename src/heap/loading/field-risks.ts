@@ -1,15 +1,24 @@
 /**
- * Finds stored fields that new code may misread: one that hides a method or accessor, one that seems to be renamed, and
- * one that holds another kind of collection than its initialiser makes. The *shapes*, which describe the classes as
- * they were stored, say which objects to examine, so objects of unchanged classes cost nothing. The caller asks again
- * at the end of the first turn, which may have repaired them.
+ * Finds stored fields that new code may misread: one that hides a method or accessor, one that seems to be renamed, a
+ * private one that is dropped, a new one that only a constructor sets, and one that holds another kind of collection than
+ * its initialiser makes. The *shapes*, which describe the classes as they were stored, say which objects to examine, so
+ * objects of unchanged classes cost nothing. The caller asks again at the end of the first turn, which may have repaired them.
  */
 import type { ClassRecord, ValueKind } from "../classes/class-record.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { type ConstructedFields, isLeftSince, wasConstructed } from "../classes/constructed-fields.ts";
 import type { Properties } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
-import { type FieldSlot, findField, hasField, hasProperty, isDeclaredIn, movesOf, readField } from "./field-moves.ts";
+import {
+  type FieldSlot,
+  findField,
+  hasField,
+  hasProperty,
+  isDeclaredIn,
+  movesOf,
+  readField,
+  todaysNameOf,
+} from "./field-moves.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
 import type { ClassChange } from "./outdated-objects.ts";
 
@@ -22,8 +31,18 @@ export type FieldRisk = { readonly className: string } & (
       readonly isNew: boolean;
     }
   | { readonly kind: "replaced"; readonly gone: readonly string[]; readonly added: readonly string[] }
+  /** `added`: the new fields, one of which may be its successor. */
+  | { readonly kind: "dropped"; readonly field: string; readonly added: readonly string[] }
+  | { readonly kind: "unset"; readonly added: readonly string[] }
   | { readonly kind: "blocked"; readonly field: string; readonly to: string }
-  | { readonly kind: "retyped"; readonly field: string; readonly stored: string; readonly declared: ValueKind }
+  | {
+      readonly kind: "retyped";
+      readonly field: string;
+      readonly stored: string;
+      readonly declared: ValueKind;
+      /** Whether the code that ran last expected the stored kind. */
+      readonly isNew: boolean;
+    }
 );
 
 /** A risk, and the objects that have it. Some of them may be unreachable by now. */
@@ -35,6 +54,10 @@ export interface FoundRisk {
 /** What the state says about the code that ran last. */
 export interface LastCode {
   readonly constructed: ConstructedFields | undefined;
+  /** Whether it was a higher version. The operator has then agreed to lose the private fields that only it has. */
+  readonly isTakenBack: boolean;
+  /** False if `kindOf` knows nothing. */
+  readonly hasOutline: boolean;
   /** What the initialiser of a field made; undefined if that is not known. */
   kindOf(className: string, field: string): ValueKind | undefined;
 }
@@ -71,9 +94,11 @@ export class FieldRisks {
       if (!hasNamedFields(shape)) continue;
       const record = shape.record!;
       const gone = this.#goneFields(shape, record);
+      const change = gone.length > 0 || !shape.isCurrent ? changeOf(shape) : undefined;
       const checks = [
         ...hidingRisks(shape, last).map(whileStored),
-        ...(gone.length > 0 || !shape.isCurrent ? replacedChecks(record, gone, changeOf(shape), setFields) : []),
+        ...(change ? replacedChecks(record, gone, change, setFields) : []),
+        ...(change && !last.isTakenBack ? droppedChecks(record, change) : []),
         ...blockedChecks(shape, record),
         ...this.#retypedChecks(shape, record),
       ];
@@ -149,8 +174,13 @@ export class FieldRisks {
         const field = findField(name.startsWith("#") ? record : type, name);
         // A subclass may declare the field again.
         if (field?.record !== record) continue;
-        const isMoved = movesOf(shape).moved.some(({ to }) => to.name === field.name);
-        if (isMoved || hasField(shape, field)) checks.push(retypedCheck(type, field, declared, isMoved));
+        const move = movesOf(shape).moved.find(({ to }) => to.name === field.name);
+        const last = this.#last.kindOf(record.name, move?.from ?? name);
+        // The outline does not know a class under a new name.
+        const isKnown = this.#last.hasOutline && shape.classes.some(({ className }) => className === record.name);
+        const wasExpected = (stored: string): boolean => isKnown && (last ?? stored) === stored;
+        if (move || hasField(shape, field))
+          checks.push(retypedCheck(type, field, declared, move !== undefined, wasExpected));
       }
     return checks;
   }
@@ -211,6 +241,15 @@ function whileStored(risk: FieldRisk & { readonly field: string }): FieldCheck {
   return { objects, find: () => [{ risk, objects: objects.filter((object) => Object.hasOwn(object, risk.field)) }] };
 }
 
+function droppedChecks(type: ClassRecord, { dropped, added }: ClassChange): FieldCheck[] {
+  // `renamedFields` may name a field that sleeping keys have yet to get.
+  const undeclared = dropped.filter((field) => todaysNameOf(type, field) === field);
+  return undeclared.map((field) => {
+    const objects: object[] = [];
+    return { objects, find: () => [{ risk: { className: type.name, kind: "dropped", field, added }, objects }] };
+  });
+}
+
 function blockedChecks(shape: Shape, { name: className }: ClassRecord): FieldCheck[] {
   return movesOf(shape).blocked.map(({ from, to }) => whileStored({ className, kind: "blocked", field: from, to }));
 }
@@ -222,7 +261,7 @@ function replacedChecks(
   change: ClassChange,
   setFields: Set<string>,
 ): FieldCheck[] {
-  let gone = [...left, ...change.dropped];
+  let gone = left;
   const added: FieldSlot[] = [];
   for (const name of new Set([...change.added, ...change.unset])) {
     const field = findField(type, name);
@@ -232,23 +271,32 @@ function replacedChecks(
     if (gone.some((each) => words.has(each))) gone = gone.filter((each) => !words.has(each));
     else added.push(field);
   }
-  return gone.length > 0 && added.length > 0 ? [new ReplacedCheck(type.name, gone, added, setFields)] : [];
+  // The compiler may disagree with an earlier release about undeclared fields, so those only get a note.
+  const unset = change.unset.filter((name) => change.added.includes(name));
+  const mayLose = (gone.length > 0 && added.length > 0) || unset.length > 0;
+  return mayLose ? [new ReplacedCheck(type.name, { gone, added, unset }, setFields)] : [];
 }
 
 /**
  * Detects an undeclared rename: some fields are gone and others are new. The risk is resolved if the first turn deletes
- * the old fields or sets the new ones.
+ * the old fields or sets the new ones. Also reports the new fields without an initialiser that it has not set.
  */
 class ReplacedCheck implements FieldCheck {
   readonly objects: object[] = [];
   readonly #className: string;
   readonly #gone: readonly string[];
   readonly #added: readonly FieldSlot[];
+  readonly #unset: readonly string[];
   readonly #setFields: Set<string>;
   /** For each new field, what each object got from the initialiser. */
   #initial: readonly { readonly values: readonly unknown[]; readonly sizes: readonly number[] }[] = [];
 
-  constructor(className: string, gone: readonly string[], added: readonly FieldSlot[], setFields: Set<string>) {
+  constructor(
+    className: string,
+    { gone, added, unset }: { gone: readonly string[]; added: readonly FieldSlot[]; unset: readonly string[] },
+    setFields: Set<string>,
+  ) {
+    this.#unset = unset;
     this.#setFields = setFields;
     this.#className = className;
     this.#gone = gone;
@@ -266,11 +314,15 @@ class ReplacedCheck implements FieldCheck {
     const added = this.#added.filter((field, i) => !this.#wasSet(field, i)).map(({ name }) => name);
     for (const { name } of this.#added) if (!added.includes(name)) this.#setFields.add(`${this.#className} ${name}`);
     const loses = (object: object, name: string): boolean =>
-      name.startsWith("#") || (Object.hasOwn(object, name) && (object as Properties)[name] !== undefined);
+      Object.hasOwn(object, name) && (object as Properties)[name] !== undefined;
     const gone = this.#gone.filter((name) => this.objects.some((object) => loses(object, name)));
-    if (added.length === 0 || gone.length === 0) return [];
-    const objects = this.objects.filter((object) => gone.some((name) => loses(object, name)));
-    return [{ risk: { className: this.#className, kind: "replaced", gone, added }, objects }];
+    const unset = added.filter((name) => this.#unset.includes(name));
+    const losing = this.objects.filter((object) => gone.some((name) => loses(object, name)));
+    const className = this.#className;
+    return [
+      { risk: { className, kind: "replaced", gone, added }, objects: added.length > 0 ? losing : [] },
+      { risk: { className, kind: "unset", added: unset }, objects: unset.length > 0 ? this.objects : [] },
+    ];
   }
 
   #wasSet(field: FieldSlot, index: number): boolean {
@@ -294,6 +346,7 @@ function retypedCheck(
   field: FieldSlot,
   declared: ValueKind,
   isMoved: boolean,
+  wasExpected: (stored: string) => boolean,
 ): FieldCheck {
   const objects: object[] = [];
   const otherKind = (object: object): string | undefined => {
@@ -307,7 +360,7 @@ function retypedCheck(
       [...new Set(objects.map(otherKind))]
         .filter((stored) => stored !== undefined)
         .map((stored) => ({
-          risk: { className, kind: "retyped", field: field.name, stored, declared },
+          risk: { className, kind: "retyped", field: field.name, stored, declared, isNew: wasExpected(stored) },
           objects: objects.filter((object) => otherKind(object) === stored),
         })),
   };

@@ -304,6 +304,16 @@ export const nodeOptions = {
     help: "let upgraded() run again after a take-back; the refusal names the value for this take-back",
   }),
   /**
+   * Starts although the code would lose or misread stored data, as the old code may in a rollback. The value is the one that MK_UPGRADE_FAILED
+   * names. It accepts only the changes that the error has listed.
+   * @example await startNode({ app, name: "shop", data: "./data", acceptLoss: "3f9a01c2" });
+   */
+  acceptLoss: option<string>("a string", {
+    name: "accept-loss",
+    value: "WORDS",
+    help: "accept the loss of stored data that a refused start has listed; the refusal names the value",
+  }),
+  /**
    * True answers messages that are declared `readOnly` also while this process is a standby (`log`). The header `maceken-age-ms` of an answer says
    * how old the state is.
    * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "127.0.0.1:8080", standbyReads: true });

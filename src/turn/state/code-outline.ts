@@ -1,12 +1,14 @@
 /**
  * What the state keeps of the code that ran last, so that a start can tell what a deployment has changed: the parameters
- * of effects and of the methods of services, and the kinds of collections in fields. It serves only warnings and the commands for a
- * stopped node, so it does no harm that older versions of MaceKen leave it as it is.
+ * of effects and of the methods of services, the kinds of collections in fields, the awaits and the schedules. Releases before 0.4.0
+ * leave it as it is, and later ones remove the entries that they do not know.
  */
+import type { CallFrame } from "../../async/call-frame.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";
-import type { ClassRecord, ValueKind } from "../../heap/classes/class-record.ts";
+import { type ClassRecord, isOfLibrary, type ValueKind } from "../../heap/classes/class-record.ts";
 import { allClasses, classCount, classOf, classOfInstance } from "../../heap/classes/class-registry.ts";
+import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isYielding } from "../../service/effect.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
@@ -16,6 +18,7 @@ import {
   parameterNamesOfEffect,
   parametersOf,
   parametersOfEffect,
+  schedulesIn,
 } from "../../service/parameters.ts";
 import { Service } from "../../service/service.ts";
 import type { NodeState } from "./node-state.ts";
@@ -24,7 +27,8 @@ type Table<T> = Readonly<Record<string, T>>;
 
 /**
  * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", under
- * "kinds CLASS", under "defaults", and under "histories" if the app has these. So a start writes only the entries that have changed.
+ * "kinds CLASS", under "awaits FRAME-CLASS", under "schedules CLASS", under "defaults", and under "histories" if the app has
+ * these. So a start writes only the entries that have changed.
  */
 type Outline = ReadonlyMap<string, string>;
 
@@ -49,11 +53,12 @@ export interface OwnerOutline {
 /** A cache, because simulations start the same app many times. */
 const knownOutlines = new WeakMap<AppDefinition, { readonly key: string; readonly outline: Outline }>();
 
-/** Whether the running code has the outline that the state has. */
+/** Whether the running code has the outline that the state has, apart from the entries that only a dry run reads. */
 export function hasSameOutline(state: NodeState, app: AppDefinition): boolean {
   const now = outlineOf(state, app);
   const { outline } = state;
-  return outline?.size === now.size && [...now].every(([key, text]) => outline.get(key) === text);
+  const isSame = (key: string): boolean => /^(?:awaits|schedules) /.test(key) || outline!.get(key) === now.get(key);
+  return outline !== undefined && [...now.keys(), ...outline.keys()].every(isSame);
 }
 
 /** In a turn: stores the outline of the running code. */
@@ -83,10 +88,23 @@ function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
   for (const [name, run] of Object.entries(app.effects)) if (isYielding(run)) outline.set(`yields ${name}`, "true");
   for (const { name, info } of classes)
     if (info?.kinds !== undefined) outline.set(`kinds ${name}`, JSON.stringify(info.kinds));
+  for (const record of classes.filter(maySuspend))
+    outline.set(`awaits ${record.name}`, JSON.stringify(record.info!.notes!()));
+  for (const { name, type } of new Set([...named, ...keyed].flatMap(({ chain }) => chain))) {
+    const schedules = isOfLibrary(name) ? [] : schedulesIn(type);
+    if (schedules.length > 0) outline.set(`schedules ${name}`, JSON.stringify(schedules));
+  }
   outline.set("defaults", trackingMark);
   if (app.kinds.hasHistories) outline.set("histories", JSON.stringify(describeHistories(services, app)));
   knownOutlines.set(app, { key, outline });
   return outline;
+}
+
+/** Whether the class is that of the frames of a `durable` function, or of a method of a service or a stored object. */
+function maySuspend(record: ClassRecord): boolean {
+  if (record.info?.notes === undefined || isOfLibrary(record.compiledName) || isOfRetiredModule(record)) return false;
+  const { methods } = (record.type.prototype as CallFrame).$facts;
+  return methods === undefined || methods instanceof Service || classOf({ prototype: methods })?.isStored === true;
 }
 
 export function ownerInOutline(owner: KindDefinition | string): string {
@@ -159,6 +177,12 @@ export class LastOutline {
 
   kind(className: string, field: string): ValueKind | undefined {
     return this.#read<Table<ValueKind>>(`kinds ${className}`)?.[field];
+  }
+
+  /** The entries of one sort, each with its name. */
+  all(sort: "awaits" | "effect" | "schedules"): [name: string, texts: readonly string[]][] {
+    const keys = [...(this.#outline?.keys() ?? [])].filter((key) => key.startsWith(`${sort} `));
+    return keys.map((key) => [key.slice(sort.length + 1), this.#read<readonly string[]>(key)!]);
   }
 
   /** Whether the last run has kept the table of the open calls of peers up to date. */

@@ -3,13 +3,14 @@
  * messages that wait, effects, and dead letters that can be retried. If the state does not know that code, only the
  * number of arguments is compared. Also finds stored effects that have become async generators, or no longer are.
  */
-import { shortName } from "../../heap/classes/class-record.ts";
+import { isOfLibrary, shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isYielding } from "../../service/effect.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import { entryOf } from "../../service/message-table.ts";
 import {
+  changeOfParameters,
   maxArguments,
   minArguments,
   type ParameterList,
@@ -32,11 +33,13 @@ export interface ArgumentProblem {
   /** `Seats.release`, or the name of an effect. */
   readonly target: string;
   /** "yields" and "returns" say what an effect does now, although it was asked for as the other kind. */
-  readonly problem: "missing" | "surplus" | "moved" | "yields" | "returns";
+  readonly problem: "missing" | "surplus" | "moved" | "renamed" | "yields" | "returns";
   /** How many arguments are stored. */
   readonly count: number;
   readonly before: ParameterList | undefined;
   readonly now: ParameterList;
+  /** Whether this start's change of the parameters would make the function misread the arguments. */
+  readonly isMisread?: boolean;
 }
 
 /** The same problem of any number of timers, messages or effects. */
@@ -149,21 +152,15 @@ function examine(
   // A callback need not take its outcome.
   const isSurplus =
     given > Math.max(first, maxArguments(now)) && (before === undefined || maxArguments(now) < maxArguments(before));
-  const problem = isMissing
-    ? "missing"
-    : isSurplus
-      ? "surplus"
-      : hasMoved(before?.slice(0, given) ?? [], now) && "moved";
-  if (problem === false) return undefined;
   const target = className === undefined ? name : `${shortName(className)}.${name}`;
-  return { work, target, problem, count, before, now };
-}
-
-/** Whether a parameter that has a stored argument has another position now. */
-function hasMoved(before: ParameterList, now: ParameterList): boolean {
-  const nameOf = (parameter: string): string => parameter.replace(/\?$|^\.\.\.$/, "");
-  const names = now.map(nameOf);
-  return before.map(nameOf).some((name, position) => name !== "" && names[position] !== name && names.includes(name));
+  const change = before && changeOfParameters(before, now, app.renamedParameters[target], given);
+  const ofNames = change === "moved" || change === "renamed" ? change : undefined;
+  const problem = change === "moved" ? change : isMissing ? "missing" : isSurplus ? "surplus" : ofNames;
+  if (problem === undefined) return undefined;
+  // A message with too many arguments for the old code may have been waiting for this one.
+  const wasFitting = how !== "message" || given <= maxArguments(before ?? []);
+  const isMisread = (change === "moved" || (change === "added" && isMissing)) && wasFitting && !isOfLibrary(className);
+  return { work, target, problem, count, before, now, isMisread };
 }
 
 /** Whether the schemas of a message accept that its first `needed` arguments are not all there. */

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { at, back, day, logsFrom, orderName, type Version, VersionedNode } from "./versions.ts";
+import { at, back, day, logsFrom, losing, orderName, type Version, VersionedNode } from "./versions.ts";
 
 const ids = ["a", "b"];
 
@@ -48,6 +48,27 @@ function compare(
 const sharedItem = (body: string): Version => ({
   before: `class Item { ${body} } const items = [new Item()];`,
   order: "item = items[0];",
+});
+
+it("one refusal lists the losses in the heap and in sleeping keys", () => {
+  const version = (order: string, desk: string): Version => ({
+    order,
+    before: `class Desk extends Service { ${desk} }`,
+    declares: `.keyed("orders/:id", Order).service("desk", () => new Desk())`,
+  });
+  const shop = new VersionedNode(version("#a = 1;", "#b = 1;"), true);
+  shop.call("a", "make");
+  shop.node.settle();
+  assert.match(shop.deploy(version("", ""))!.message, /Desk has lost #b.*Order has lost #a/);
+  assert.equal(shop.deploy({ ...version("", ""), acceptsLoss: true }), undefined);
+});
+
+it("a sleeping key's private field that it has yet to get can be deleted", () => {
+  const shop = new VersionedNode("", true);
+  shop.call("a", "make");
+  shop.node.settle();
+  for (const order of ["#a = 1;", 'static renamedFields = { "#a": null }; b = 1;'])
+    assert.equal(shop.deploy(order), undefined);
 });
 
 it("a start upgrades and checks the objects that sleeping keys share", () => {
@@ -105,7 +126,36 @@ describe("Fields", () => {
       `t = this.turn.schedule(this.ring, 1000); ring() { this.log.push("rang"); }`,
     ],
     ["the entry of a rename goes again", /"b":5/, "a = 5;", `static renamedFields = { a: "b" }; b = 0;`, "b = 0;"],
-    ["a private one is dropped and comes back", /"hidden":2/, "#a = 1;", "", "#a = 2; hidden() { return this.#a; }"],
+    [
+      "a private one is dropped and comes back",
+      /"hidden":2/,
+      "#a = 1;",
+      losing(""),
+      "#a = 2; hidden() { return this.#a; }",
+    ],
+    [
+      "a private one is renamed",
+      /"starts":\["MK_UPGRADE_FAILED"\].*"hidden":1/,
+      "#a = 1; hidden() { return this.#a; }",
+      "#b = 0;",
+    ],
+    ["a private one of a nested object goes", /MK_UPGRADE_FAILED/, item("#a = 1;"), item("")],
+    [
+      "a dropped one refuses no later start",
+      /values are dropped[^\]]*\],\[\],\[\]\]/,
+      "#a = 1;",
+      losing(""),
+      "",
+      "b = 1;",
+    ],
+    ["one of a nested object seems renamed", /MK_UPGRADE_FAILED/, item("a = 1;"), item("b = 0;")],
+    ["a declared one has no initialiser", /MK_UPGRADE_FAILED/, item(""), item("x; constructor(x) { this.x = x; }")],
+    [
+      "and `upgraded` sets it",
+      /"x":5/,
+      item(""),
+      item("x; constructor(x) { this.x = x; }", "upgraded() { this.item.x = 5; }", 2),
+    ],
     [
       "a constructor sets a constant",
       /"x":1/,
@@ -123,18 +173,25 @@ describe("Fields", () => {
     ],
     ["it becomes volatile and stored again", /"n":3/, "n = 1;", "n = volatile(() => 2);", "n = 3;"],
     ["a wrong entry of `renamedFields`", /MK_UPGRADE_FAILED/, "a = 1;", `static renamedFields = { a: "typo" }; b = 0;`],
-    ["one seems renamed", /\[\["Order has lost a and gained b[^\]]*\],\[\]\]/, "a = 1;", "b = 0;", "b = 0;"],
+    ["one seems renamed", /\[\["Order has lost a and gained b[^\]]*\],\[\]\]/, "a = 1;", losing("b = 0;"), "b = 0;"],
     ["one goes, and another comes later", /"starts":\[\[\],\[\]\]/, "a = 1;", "", "b = 0;"],
     ["`upgraded` carries it over", /"starts":\[\[\]\]/, "a = 1;", at(2, "b = 0; upgraded() { this.b = this.a; }")],
-    ["another collection", /initialised with a Map now/, "ids = [];", "ids = new Map();", "ids = new Map();"],
+    ["another collection", /initialised with a Map now/, "ids = [];", losing("ids = new Map();"), "ids = new Map();"],
     [
       "also in a field that was new",
       /\[\],\["Order.ids is initialised with a Map/,
       "",
       "ids = [];",
-      "ids = new Map();",
+      losing("ids = new Map();"),
     ],
-    ["a new one seems renamed", /\[\],\["Order has lost a and gained b/, "", "a = 1;", "b = 0;", "b = 0; c = 1;"],
+    [
+      "a new one seems renamed",
+      /\[\],\["Order has lost a and gained b/,
+      "",
+      "a = 1;",
+      losing("b = 0;"),
+      "b = 0; c = 1;",
+    ],
     [
       "`upgraded` converts it",
       /"starts":\[\[\]\]/,
@@ -259,7 +316,13 @@ describe("`upgraded`", () => {
       at(2, logsFrom, { repeatUpgrade: "2100-01-01T00:00:00.000Z" }),
     ],
     ["a take-back keeps new fields", /"a":1/, "", at(2, "a = 1;"), back(1, ""), at(3, "a = 2;")],
-    ["a take-back needs the old fields", /MK_VERSION_LOWER/, "#a = 1;", at(2, ""), back(1, "#a = 1;")],
+    [
+      "a take-back needs the old fields",
+      /MK_VERSION_LOWER/,
+      "#a = 1;",
+      at(2, "", { acceptsLoss: true }),
+      back(1, "#a = 1;"),
+    ],
     [
       "but not those that keys have yet to get",
       /"starts":\[\[\],\[\],\["taken back[^\]]*\]\]/,
@@ -314,14 +377,14 @@ describe("Stored work", () => {
       "a timer's parameters change",
       /\[\["a timer has 2 stored[^\]]*\],\[\]\]/,
       timer("ring(a, b) {}"),
-      timer("ring(b, a) {}"),
+      losing(timer("ring(b, a) {}")),
       timer("ring(b, a) {}"),
     ],
     [
       "a callback's parameters change",
       /a callback has 3 stored/,
       callback("ring(o, a, b) {}"),
-      callback("ring(o, a, b, c) {}"),
+      losing(callback("ring(o, a, b, c) {}")),
     ],
     [
       "`upgraded` cancels such a timer",

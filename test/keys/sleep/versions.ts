@@ -6,6 +6,7 @@ import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { TurnWatch } from "#maceken/turn/contract/turn-ports.js";
 import { parseConsent } from "#maceken/executor/start/repeated-upgrade.js";
+import { acceptingLoss } from "../../lib/accepted-loss.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting } from "../../lib/kernel-on-files.ts";
 
@@ -19,6 +20,8 @@ export interface Version {
   /** What follows `app(…)`. */
   readonly declares?: string;
   readonly takesBack?: boolean;
+  /** The start must be refused, and is then repeated with the `acceptLoss` that the refusal names. */
+  readonly acceptsLoss?: boolean;
   readonly repeatUpgrade?: string | undefined;
   /** Changes the compiled code. */
   readonly compiled?: (code: string) => string;
@@ -57,6 +60,7 @@ export function appOf(given: string | Version): ReturnType<typeof programVersion
 export const day = 86_400_000;
 export const at = (version: number, order: string, more: Version = {}): Version => ({ version, order, ...more });
 export const back = (version: number, order: string): Version => ({ version, order, takesBack: true });
+export const losing = (order: string): Version => ({ order, acceptsLoss: true });
 export const logsFrom = "upgraded(from) { this.log.push(from); }";
 
 export function orderName(id: string): string {
@@ -72,6 +76,7 @@ export class VersionedNode {
   poisonKey: string | undefined;
   readonly #setting: KernelSetting & {
     takesBack?: number | undefined;
+    acceptLoss?: string | undefined;
     repeatConsentAt?: number | undefined;
     crashNote?: CrashNote;
     readonly watch: TurnWatch;
@@ -111,8 +116,13 @@ export class VersionedNode {
     this.#setting.crashNote = this.#crashNotes.open();
     this.#setting.takesBack = typeof next !== "string" && next.takesBack === true ? this.state.version : undefined;
     this.#setting.repeatConsentAt = typeof next === "string" ? undefined : parseConsent(next.repeatUpgrade);
-    try {
+    const start = (acceptLoss?: string): void => {
+      this.#setting.acceptLoss = acceptLoss;
       this.node.restart(appOf(next));
+    };
+    try {
+      if (typeof next !== "string" && next.acceptsLoss === true) acceptingLoss(start);
+      else start();
       this.#running = next;
       return undefined;
     } catch (error) {

@@ -33,6 +33,7 @@ export interface SimulatedNodeOptions {
   readonly drains?: boolean;
   /** Like `maceken run --take-back-from`. */
   readonly takesBack?: number | undefined;
+  readonly acceptLoss?: string | undefined;
   /** Like `maceken run --accept any`: only the nodes that it dials are listed. */
   readonly acceptsAny?: boolean;
   /** Uses the real turn log instead of the simple disk. */

@@ -91,7 +91,7 @@ const cases: [title: string, edits: readonly Edit[], outdated: string, rows: str
   ["a resumed call", [noSleep, resume], "nothing", "resumed,n2"],
   ["a parked call", [noSleep, option("missingMethods: 'dead-letters'")], "nothing", "lost,n2"],
   ["a renamed field", [...renamedField, member("static renamedFields = { slot: 'place' };")], "nothing", "n1,n2"],
-  ["a replaced field", renamedField, "order", "n1,n2"],
+  ["a replaced field", [...renamedField, member("static renamedFields = { slot: null };")], "order", "n1,n2"],
   ["an unrelated upgrade", upgraded("this.cents *= 100"), "nothing", "n1,n2"],
   [
     "an unrelated upgrade in a method",
