@@ -27,7 +27,7 @@ import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions
 import { nothingAt, probePaths, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import type { HideBug } from "./hidden-bugs.ts";
-import { isTooLarge, BodyMemory } from "./http-body.ts";
+import { isTooLarge, type BodyLimits, BodyMemory } from "./http-body.ts";
 import { refusalStatusOf } from "./http-errors.ts";
 import { identify, webRequest, type Identified } from "./authenticate.ts";
 import {
@@ -66,7 +66,6 @@ import {
   type RequestKey,
   noKey,
 } from "./http-request.ts";
-import type { RunRoute } from "./own-routes.ts";
 import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 import { Router, type Route } from "./router.ts";
@@ -124,6 +123,14 @@ export type MessageKind = "writes" | "reads" | "unknown";
 export interface Mount {
   readonly pass?: (() => void) | undefined;
 }
+
+/** Runs the app's `fetch` (clients/own-routes.ts). With `failures`, the edge answers in its place. */
+export type RunRoute = (
+  exchange: HttpExchange,
+  mount: Mount | undefined,
+  limits: BodyLimits,
+  failures: { refuse(why: RefusedBody): void; fail(error: MaceKenError): void },
+) => Promise<void>;
 
 /** A request whose head has been read. */
 interface Head {

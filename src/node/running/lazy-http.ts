@@ -105,7 +105,7 @@ export class LazyHttp {
     const whole =
       forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: () => own.metrics().body });
     const messages = new KnownMessages(kernel);
-    const routes = app.httpOptions?.fetch && (await import("../http/own-routes.ts"));
+    const routes = app.httpOptions?.fetch && (await import("../clients/own-routes.ts"));
     if (routes !== undefined && part !== undefined && part.index > 0 && app.factories.size > 0) {
       const { classesOfApp } = await import("../openapi/service-classes.ts");
       messages.learn(() => classesOfApp(app, part.node));

@@ -5,28 +5,15 @@
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CallOptions } from "../../service/node-client.ts";
-import { errorResponse } from "../clients/call-errors.ts";
-import { clientOrKeys } from "../clients/client-target.ts";
-import { localClient, validateCallOptions } from "../clients/local-client.ts";
-import { isResponse } from "./authenticate.ts";
-import { statusChooser } from "./chosen-status.ts";
-import { admitPiece, type BodyLimits, isTooLarge } from "./http-body.ts";
-import type { EdgeOptions, Mount } from "./http-edge.ts";
-import type { HttpExchange, RefusedBody } from "./http-exchange.ts";
-import { withoutOrigin } from "./http-request.ts";
-
-/** How the edge answers in place of the handler. */
-export interface RouteFailures {
-  refuse(why: RefusedBody): void;
-  fail(error: MaceKenError): void;
-}
-
-export type RunRoute = (
-  exchange: HttpExchange,
-  mount: Mount | undefined,
-  limits: BodyLimits,
-  failures: RouteFailures,
-) => Promise<void>;
+import { errorResponse } from "./call-errors.ts";
+import { clientOrKeys } from "./client-target.ts";
+import { localClient, validateCallOptions } from "./local-client.ts";
+import { isResponse } from "../http/authenticate.ts";
+import { statusChooser } from "../http/chosen-status.ts";
+import { admitPiece, isTooLarge } from "../http/http-body.ts";
+import type { EdgeOptions, RunRoute } from "../http/http-edge.ts";
+import type { RefusedBody } from "../http/http-exchange.ts";
+import { withoutOrigin } from "../http/http-request.ts";
 
 export function routeRunner(
   app: AppDefinition,
