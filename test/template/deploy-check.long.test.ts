@@ -35,10 +35,10 @@ for (const [template, file] of [
 ] as const)
   test(`a harmless edit passes in the template ${template || "without options"}`, () => {
     const project = committedProject(`harmless${template}`, ...(template === "" ? [] : ["--with", template]));
-    appendFileSync(join(project, file), "// An edit.\n");
+    // A statement that declares nothing may change anything, so the check has to reach every wait.
+    appendFileSync(join(project, file), "void 0;\n");
     const { code, text } = deployCheck(project);
-    // The limit is 20 s of wall time, which a busy machine may use up.
-    assert.equal(code, text.includes("the search was stopped before its end") ? 11 : 0, text);
+    assert.equal(code, 0, text);
     assert.match(text, /deployed over HEAD, at any moment: \w+\n\nno violation found/);
   });
 

@@ -61,7 +61,8 @@ export class User extends Service {
 export class Chat extends Service<typeof effects> {
   static readonly messages: Messages<Chat> = {
     say: { args: [message], creates: true },
-    decide: { args: [z.number().int(), z.boolean(), message.optional()] },
+    // The example is the position of a first tool call, for `maceken check`.
+    decide: { args: [z.number().int().meta({ examples: [2] }), z.boolean(), message.optional()] },
     retry: { args: [z.number().int()] },
     stop: true,
     remove: true,

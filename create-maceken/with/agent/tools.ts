@@ -27,8 +27,8 @@ type Input<Name extends ToolName> = InferToolInput<(typeof tools)[Name]>;
 export interface ToolCall {
   readonly toolCallId: string;
   readonly toolName: ToolName;
-  /** As the model has written it, before the schema has transformed it. */
-  readonly input: object;
+  /** As the model has written it, before the schema has transformed it. From the second type, `maceken check` makes a valid input. */
+  readonly input: object | { order: number; cents: number; text: string };
 }
 
 export const needsApproval: ReadonlySet<ToolName> = new Set(["refund"]);

@@ -1,7 +1,7 @@
 /** Says for people what to do about a violation in a deployment. Prints nothing. */
 import type { PropertyViolation } from "../trace/counterexample.ts";
 import { underWayMark } from "../trace/trace.ts";
-import { asIfDeployedAtRest, startIsAccepted } from "../verdict/deployment-plan.ts";
+import { parametersAreKept, startIsAccepted, startIsAcceptedAtOnce } from "../verdict/deployment-plan.ts";
 
 const maxOrderedNodes = 5;
 
@@ -29,8 +29,9 @@ export function adviceFor(
       ? [`In step ${at}, ${node} ${what}${work.length === 0 ? "" : `, with this under way: ${work.join("; ")}`}.`]
       : [];
   });
+  if (property === parametersAreKept) return [...moments, ...findings];
   const remedies =
-    property === startIsAccepted
+    property === startIsAccepted || property === startIsAcceptedAtOnce
       ? [
           "Keep what the stored state and the waiting work still need. `maceken explain CODE` has the remedies for this error.",
         ]
@@ -39,8 +40,6 @@ export function adviceFor(
           "  change a copy of the method, and keep the old one until no call waits in it;",
           "  or raise `version`, and convert the stored values in `upgraded`.",
         ];
-  if (property === asIfDeployedAtRest)
-    remedies.push("If this end does no harm, check a world instead, whose properties say which ends are right.");
   const isRolledBack = trace.some(({ isStart, what }) => isStart && what.startsWith("is rolled back"));
   const ofRollback =
     "A rollback undoes nothing that the new code has stored. First deploy a version that keeps both forms of the data.";

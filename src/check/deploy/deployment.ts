@@ -1,12 +1,15 @@
 /** Loads the world or the apps of an earlier release beside the present ones, and finds out which nodes have changed. */
 import { existsSync, readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { contentHash } from "../../base/hash.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { classPathOf } from "../../compile/text/class-path.ts";
-import { isDependency } from "../../compile/text/module-format.ts";
+import { Declarations } from "../../compile/text/declarations.ts";
+import { isCompilable, isDependency, isTypeScript } from "../../compile/text/module-format.ts";
+import { stripTypes } from "../../compile/text/strip-types.ts";
+import { structureOf } from "../../compile/text/structure.ts";
 import { useRelease } from "../../heap/classes/module-instances.ts";
 import { loadDefault, requireFile } from "../../node/running/load-default.ts";
 import { loadRetired } from "../../node/running/retired-modules.ts";
@@ -134,10 +137,17 @@ export class Deployment implements Releases {
     for (const each of files)
       if (!isWithin(folder, each)) this.gaps.push(["borrowed", relative(".", each)]);
       else if (each !== entry && borrowed.has(each)) this.gaps.push(["borrowed", relative(folder, each)]);
-    const sources = [sourceOf(files), sourceOf(filesOfApp(app, file))] as const;
+    const presentFiles = filesOfApp(app, file);
+    const sources = [sourceOf(files), sourceOf(presentFiles)] as const;
     const [old, present] = sources;
     if (readsFiles.test(old.text)) this.gaps.push(["files", name]);
-    if (usesOtherFiles.test(present.text) || old.programHash !== present.programHash) this.changed.set(name, sources);
+    const isSame =
+      presentFiles.length === files.length &&
+      presentFiles.every((each) => files.includes(this.copy.pathOf(each)) || files.includes(each)) &&
+      [...files, ...(usesOtherFiles.test(present.text) ? this.copy.files : [])].every(
+        (each) => !isWithin(folder, each) || hasSameCode(each, join(this.copy.root, relative(folder, each))),
+      );
+    if (!isSame) this.changed.set(name, sources);
   }
 
   /** The world in which `present` is deployed over the earlier release. */
@@ -161,6 +171,23 @@ function filesOfApp({ madeAt, servicesAt }: AppDefinition, entry: string): strin
   // The module that began last has made the app, unless modules can load others while they run.
   const loadsLate = all.some((file) => /\b(?:import|require)\s*\(/.test(readFileSync(file, "utf8")));
   return loadsLate || !makers.every((file) => all.includes(file)) ? all : [...new Set(makers.flatMap(existing))];
+}
+
+/** Whether two files differ at most in comments, layout and types. */
+function hasSameCode(one: string, other: string): boolean {
+  if (!existsSync(other)) return false;
+  const texts = [one, other].map((file) => readFileSync(file, "latin1").replaceAll("\r\n", "\n"));
+  if (texts[0] === texts[1] || !isCompilable(one)) return texts[0] === texts[1];
+  const codeOf = (file: string): string => {
+    const text = readFileSync(file, "utf8");
+    return structureOf(new Declarations().add(file, isTypeScript(file) ? stripTypes(text, file, "module").code : text));
+  };
+  try {
+    return codeOf(one) === codeOf(other);
+  } catch {
+    // The release may have files that do not compile, and that no app imports.
+    return false;
+  }
 }
 
 function sourceOf(files: readonly string[]): AppSource {

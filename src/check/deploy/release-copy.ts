@@ -36,6 +36,8 @@ export class ReleaseCopy {
   readonly root: string;
   /** The files of the copy that were taken from the present project, because the release lacks them. */
   readonly borrowed = new Set<string>();
+  /** The files that the release itself has. */
+  readonly files: readonly string[];
   readonly changedLockFiles: readonly string[];
   readonly #release: string;
 
@@ -51,6 +53,10 @@ export class ReleaseCopy {
     [this.id, this.root] = isFolder
       ? copyFolder(release, entries[0]!, files, this.folder)
       : checkOut(release, dirname(entries[0]!), this.folder);
+
+    this.files = fs
+      .readdirSync(this.folder, { recursive: true, withFileTypes: true })
+      .flatMap((entry) => (entry.isFile() ? [join(entry.parentPath, entry.name)] : []));
 
     // The release lacks new files, and those that are not committed, such as the build of a package.
     for (const file of files.filter((each) => isWithin(this.root, each) && !fs.existsSync(this.pathOf(each)))) {
@@ -84,8 +90,8 @@ export class ReleaseCopy {
 
   /** Links the installed packages into the copy. The link to a package of the same monorepo leads to its copy. */
   #linkPackages(folders: readonly string[]): void {
-    const manifests = fs
-      .readdirSync(this.folder, { recursive: true, encoding: "utf8" })
+    const manifests = [...this.files, ...this.borrowed]
+      .map((file) => relative(this.folder, file))
       .filter((path) => basename(path) === "package.json" && !isDependency(`/${path}`));
     const packages = manifests.map((path) => dirname(join(this.root, path)));
     for (const folder of new Set([...folders, ...packages]))

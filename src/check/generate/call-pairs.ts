@@ -10,7 +10,7 @@
 import { type ClientCall, everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import { leavesOf, promiseFact } from "./facts.ts";
 import { type LeftOut, type ModelOperation, type Operations, refusedArguments } from "./operations.ts";
-import { maxTimersPerRun, type Reached, type Runs, runsFrom } from "./runs.ts";
+import { type Reached, type Runs, runsFrom } from "./runs.ts";
 import type { Finding, Scenario } from "./scenario.ts";
 import { SeedStates } from "./seed-states.ts";
 import { asIfOneAtATime, formatClientCall, isRefusal, SerialOracle } from "./serializability.ts";
@@ -30,50 +30,49 @@ export class PairSearch {
   typical: Scenario | undefined;
   seedCount = 0;
   scenarioCount = 0;
-  readonly maxTimers: number = maxTimersPerRun;
-  protected readonly operations: Operations;
+  readonly #operations: Operations;
   readonly #effectsFail: boolean;
-  protected readonly trials: Trials;
+  readonly #trials: Trials;
   /** The calls that were made, by the name of the operation and by `callKey`. */
   readonly #calls = new Map<string, Map<string, ClientCall>>();
   /** How often each class of pairs has come up. */
   readonly #pairCounts = new Map<string, number>();
   /** The names of the pairs of which only some runs were explored. */
-  protected readonly cutPairs = new Set<string>();
+  readonly #cutPairs = new Set<string>();
   /** The operations that have succeeded at least once. */
   readonly #succeeded = new Set<ModelOperation>();
   #typicalScore = -1;
 
   constructor(bench: Workbench, operations: Operations, effectsFail: boolean) {
     this.bench = bench;
-    this.operations = operations;
+    this.#operations = operations;
     this.#effectsFail = effectsFail;
-    this.trials = new Trials(bench, operations);
+    this.#trials = new Trials(bench, operations);
   }
 
   /** Yields after each small piece of work, so that the caller can stop the search. */
   *steps(): Generator<Finding | undefined, undefined> {
     yield this.#failureAtBirth();
-    for (const seed of new SeedStates(this.bench, this.operations, this.trials).all()) {
+    for (const seed of new SeedStates(this.bench, this.#operations, this.#trials).all()) {
       this.seedCount++;
       const usable: Trial[] = [];
-      for (const trial of this.trials.all(seed)) {
+      for (const trial of this.#trials.all(seed)) {
         if (trial.stuck !== undefined && this.#waitsForEver(trial.stuck.state, seed))
           yield this.#judgeLoneWait(seed, trial);
         else usable.push(trial);
       }
-      for (const trial of usable) this.record(trial);
+      for (const trial of usable) this.#record(trial);
       const hasTimers = this.bench.moves(seed.state).length > 0;
       for (const [at, one] of usable.entries()) {
         // A timer of the seed state can race with a single call.
         if (one.isLong && hasTimers) yield this.#explore(seed, [one]);
-        for (const other of usable.slice(at)) if (this.mayRace(one, other)) yield this.#explore(seed, [one, other]);
+        for (const other of usable.slice(at)) if (this.#mayRace(one, other)) yield this.#explore(seed, [one, other]);
       }
       yield undefined;
     }
   }
 
-  protected record({ operation, call, isRefused }: Trial): void {
+  #record({ operation, call, isRefused }: Trial): void {
     const calls = this.#calls.get(operation.name) ?? new Map<string, ClientCall>();
     calls.set(callKey(call), call);
     this.#calls.set(operation.name, calls);
@@ -82,8 +81,8 @@ export class PairSearch {
 
   /** A call that makes a handler throw without any other call. */
   failureOfSingleCall(): Finding | undefined {
-    if (this.trials.throwing === undefined) return undefined;
-    const { seed, call } = this.trials.throwing;
+    if (this.#trials.throwing === undefined) return undefined;
+    const { seed, call } = this.#trials.throwing;
     return this.#failureIn(this.#runsAlone(seed, call), seed, [call]);
   }
 
@@ -98,7 +97,7 @@ export class PairSearch {
     return runsFrom(this.bench, this.bench.withCall(seed.state, firstClient, call), "one at a time");
   }
 
-  protected mayRace(one: Trial, other: Trial): boolean {
+  #mayRace(one: Trial, other: Trial): boolean {
     const isLong = one.isLong || other.isLong;
     // Two single turns start no effect, and cannot disturb each other unless one changes the state. The very first pair
     // is explored anyway, so that an app with nothing but such calls gets a verdict.
@@ -106,7 +105,7 @@ export class PairSearch {
     if (isHarmless && this.scenarioCount > 0) return false;
     // An internal message, such as `release`, is a step of a protocol between services. A client that sent it in the middle
     // of that protocol would break any program. So it is paired only within its own service, and only if a call is long.
-    const hasInternal = this.operations.isInternal(one.operation) || this.operations.isInternal(other.operation);
+    const hasInternal = this.#operations.isInternal(one.operation) || this.#operations.isInternal(other.operation);
     return !hasInternal || (isLong && one.operation.target === other.operation.target);
   }
 
@@ -118,13 +117,13 @@ export class PairSearch {
     const isPromising =
       trials.some(({ isLong }) => isLong) && trials.every(({ isLong, after }) => isLong || after !== undefined);
     if (!isPromising) {
-      const count = this.countPair(pairClass);
+      const count = this.#countPair(pairClass);
       if (count > 1) return undefined;
     }
     const calls = trials.map(({ call }) => call);
     const start = calls.reduce((state, call, client) => bench.withCall(state, client, call), seed.state);
     const serial = runsFrom(bench, start, "one at a time");
-    const count = this.countPair(`${pairClass}|${this.#classOfOutcomes(serial, calls)}`);
+    const count = this.#countPair(`${pairClass}|${this.#classOfOutcomes(serial, calls)}`);
     if (count > maxSeedsPerPair) return undefined;
 
     this.scenarioCount++;
@@ -139,23 +138,23 @@ export class PairSearch {
       calls.every((_, client) => bench.answer(state, client) !== undefined);
     const hasEnded = runs.stuck.length > 0 || runs.settled.some(areAllAnswered);
     if (runs.isCut || serial.isCut || !hasEnded)
-      this.cutPairs.add(trials.map(({ operation }) => operation.name).join(" with "));
+      this.#cutPairs.add(trials.map(({ operation }) => operation.name).join(" with "));
     // Without all serial outcomes, a correct outcome could be taken for a violation.
     if (serial.isCut) return undefined;
     for (const [client, { operation }] of trials.entries())
       if (runs.settled.some(({ state }) => bench.answer(state, client)?.ok)) this.#succeeded.add(operation);
 
-    const oracle = new SerialOracle(bench, this.trials.facts, calls, serial.settled);
+    const oracle = new SerialOracle(bench, this.#trials.facts, calls, serial.settled);
     for (const end of runs.settled) {
       const what = oracle.violationAt(end);
-      if (what !== undefined) return this.finding(seed, calls, end, asIfOneAtATime, what);
+      if (what !== undefined) return this.#finding(seed, calls, end, asIfOneAtATime, what);
     }
     if (runs.stuck.length === 0) this.#considerAsTypical(seed, trials);
     return undefined;
   }
 
   /** Counts a pair of this class, and returns how many there have been. */
-  protected countPair(pairClass: string): number {
+  #countPair(pairClass: string): number {
     const count = (this.#pairCounts.get(pairClass) ?? 0) + 1;
     this.#pairCounts.set(pairClass, count);
     return count;
@@ -169,7 +168,7 @@ export class PairSearch {
         .map((answer) => (answer === undefined ? "" : isRefusal(answer)))
         .join();
     const refusals = [...new Set(settled.map(refusalsAt))].sort();
-    const ends = new Set(settled.map(({ state }) => this.trials.facts.of(state)));
+    const ends = new Set(settled.map(({ state }) => this.#trials.facts.of(state)));
     return [refusals, ends.size, failed.length, stuck.length].join("|");
   }
 
@@ -188,14 +187,14 @@ export class PairSearch {
 
   #failureIn({ failed: [failed] }: Runs, seed: SeedState, calls: readonly ClientCall[]): Finding | undefined {
     if (failed === undefined) return undefined;
-    return this.finding(seed, calls, failed, noHandlerThrows, this.bench.model.failureIn(failed.state)!);
+    return this.#finding(seed, calls, failed, noHandlerThrows, this.bench.model.failureIn(failed.state)!);
   }
 
   /** Finds a run that ends with stored rows of a list that differ from what the list's function returns. */
   #driftIn({ settled }: Runs, seed: SeedState, calls: readonly ClientCall[]): Finding | undefined {
     for (const end of settled) {
       const what = this.bench.model.lists.violation(end.state);
-      if (what !== undefined) return this.finding(seed, calls, end, listsAreRight, what);
+      if (what !== undefined) return this.#finding(seed, calls, end, listsAreRight, what);
     }
     return undefined;
   }
@@ -205,13 +204,13 @@ export class PairSearch {
     for (const stuck of runs.stuck) {
       // Callers that also wait one at a time may rightly wait for a third call, as for the release of a lock. That call may
       // be one that cannot be generated.
-      if (waitsSerially && (this.operations.hasUnreachableMessage() || !this.#waitsForEver(stuck.state, seed)))
+      if (waitsSerially && (this.#operations.hasUnreachableMessage() || !this.#waitsForEver(stuck.state, seed)))
         continue;
       if (this.bench.model.absentPeers(stuck.state).length > 0) continue;
       const reason = waitsSerially
         ? "no further call that was tried ends the wait"
         : "nobody waits if the calls come one at a time";
-      return this.finding(seed, calls, stuck, everythingEnds, `${this.bench.formatWaiting(stuck.state)}\n${reason}`);
+      return this.#finding(seed, calls, stuck, everythingEnds, `${this.bench.formatWaiting(stuck.state)}\n${reason}`);
     }
     return undefined;
   }
@@ -223,8 +222,8 @@ export class PairSearch {
     if (waiting.length === 0) return false;
     const releaser = waiting.includes(setupClient) ? firstClient : setupClient;
     const answers = clientNames.flatMap((_, client) => leavesOf(answerRoot, bench.answer(state, client)?.value));
-    for (const operation of this.operations.all)
-      for (const call of this.trials.candidates(operation, { state, seen: [...answers, ...seed.seen] })) {
+    for (const operation of this.#operations.all)
+      for (const call of this.#trials.candidates(operation, { state, seen: [...answers, ...seed.seen] })) {
         const { settled, stuck } = runsFrom(bench, bench.withCall(state, releaser, call), "one at a time");
         const released = [...settled, ...stuck].find((end) => bench.waitingClients(end.state).length < waiting.length);
         if (released !== undefined) return this.#waitsForEver(released.state, seed);
@@ -234,17 +233,17 @@ export class PairSearch {
 
   /** Judges a call that waits by itself and that no other call releases. It is a violation only if no service could ever answer. */
   #judgeLoneWait(seed: SeedState, { operation, call, stuck }: Trial): Finding | undefined {
-    const columns = [...this.trials.facts.of(stuck!.state).values()];
+    const columns = [...this.#trials.facts.of(stuck!.state).values()];
     const canAnswerLater = columns.some((values) => values.includes(promiseFact));
-    if (canAnswerLater || this.operations.all.some(({ defers }) => defers)) {
-      this.trials.markUnusable(operation, call, "waits, and no single further call ends that");
+    if (canAnswerLater || this.#operations.all.some(({ defers }) => defers)) {
+      this.#trials.markUnusable(operation, call, "waits, and no single further call ends that");
       return undefined;
     }
     const end = this.#runsAlone(seed, call).stuck[0]!;
-    return this.finding(seed, [call], end, everythingEnds, this.bench.formatWaiting(end.state));
+    return this.#finding(seed, [call], end, everythingEnds, this.bench.formatWaiting(end.state));
   }
 
-  protected finding(
+  #finding(
     seed: SeedState,
     calls: readonly ClientCall[],
     end: Pick<Reached, "path">,
@@ -257,12 +256,8 @@ export class PairSearch {
 
   // ---- for the report
 
-  get hasCalled(): boolean {
-    return this.scenarioCount > 0;
-  }
-
   get hasCutRuns(): boolean {
-    return this.cutPairs.size > 0;
+    return this.#cutPairs.size > 0;
   }
 
   /** The calls that were made, by the name of the operation. Calls that would be printed alike are listed once. */
@@ -275,15 +270,15 @@ export class PairSearch {
 
   /** The messages, effects and pairs that were not checked. Only a complete search knows which operations never succeed. */
   leftOut(isComplete: boolean): LeftOut[] {
-    const { unusable } = this.trials;
-    const neverSucceeded = this.operations.all.filter(
+    const { unusable } = this.#trials;
+    const neverSucceeded = this.#operations.all.filter(
       (operation) => isComplete && !this.#succeeded.has(operation) && !unusable.has(operation.name),
     );
     return [
-      ...this.operations.leftOut,
+      ...this.#operations.leftOut,
       ...Array.from(unusable, ([what, why]) => ({ what, why })),
       ...neverSucceeded.map((operation) => ({ what: operation.name, why: this.#whyNeverSucceeded(operation) })),
-      ...Array.from(this.cutPairs, (what) => ({
+      ...Array.from(this.#cutPairs, (what) => ({
         what,
         why: "there are too many orders or timers; only some runs were followed",
       })),
@@ -302,15 +297,15 @@ export class PairSearch {
 
   /** The arguments and results of which some or all values could not be generated. */
   missingValues(): LeftOut[] {
-    const neverCalled = this.operations.all.filter(
-      ({ name }) => !this.#calls.has(name) && !this.trials.unusable.has(name),
+    const neverCalled = this.#operations.all.filter(
+      ({ name }) => !this.#calls.has(name) && !this.#trials.unusable.has(name),
     );
-    return [...this.operations.missingValues, ...neverCalled.flatMap(refusedArguments)];
+    return [...this.#operations.missingValues, ...neverCalled.flatMap(refusedArguments)];
   }
 }
 
 /** Pairs are equivalent if their calls behave alike and have equal values in the same positions. */
-export function classOfPair(trials: readonly Trial[]): string {
+function classOfPair(trials: readonly Trial[]): string {
   const [one = [], other] = trials.map(({ operation, call }) =>
     leavesOf("", [...valuesOfKey(operation.target, call), call.args, call.user]).map(({ value }) => value),
   );

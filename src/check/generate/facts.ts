@@ -35,11 +35,7 @@ export function formatFact(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 
-/** With `isWanted`, only those children of objects are read for which it returns true, and sentences keep their numbers. */
-export function factsOf(
-  roots: Iterable<readonly [name: string, value: unknown]>,
-  isWanted?: (parent: object, label: string) => boolean,
-): Map<string, unknown[]> {
+export function factsOf(roots: Iterable<readonly [name: string, value: unknown]>): Map<string, unknown[]> {
   const facts = new Map<string, unknown[]>();
   const add = (column: string, value: unknown): void => {
     const values = facts.get(column);
@@ -53,8 +49,7 @@ export function factsOf(
   const visit = (column: string, value: unknown): void => {
     if (typeof value === "function" || value === undefined || skipped.has(value)) return;
     // A sentence, such as a line of a log, may quote numbers from anywhere.
-    if (typeof value === "string" && value.includes(" ") && isWanted === undefined)
-      return add(column, withoutNumbers(value));
+    if (typeof value === "string" && value.includes(" ")) return add(column, withoutNumbers(value));
     if (typeof value !== "object" || value === null) return add(column, value);
     const leaf = leafOf(value);
     if (leaf !== undefined) return add(column, leaf);
@@ -62,8 +57,7 @@ export function factsOf(
     objects++;
     skipped.add(value);
     for (const [label, child] of childrenOfObject(value))
-      if ((label !== ".length" || !Array.isArray(value)) && isWanted?.(value, label) !== false)
-        visit(column + columnSuffix(value, label), child);
+      if (label !== ".length" || !Array.isArray(value)) visit(column + columnSuffix(value, label), child);
     skipped.delete(value);
   };
   const all = [...roots];

@@ -15,9 +15,10 @@ import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
 import { type CheckGap, isFatal } from "../verdict/gaps.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
-import type { Deployment, GivenApp } from "../deploy/deployment.ts";
+import type { GivenApp } from "../deploy/deployment.ts";
 import { PairSearch } from "./call-pairs.ts";
 import { type LeftOut, Operations } from "./operations.ts";
+import { maxTimersPerRun } from "./runs.ts";
 import type { Finding, Scenario } from "./scenario.ts";
 import { Workbench } from "./workbench.ts";
 
@@ -42,7 +43,9 @@ export interface RaceSearch {
   readonly leftOut: readonly LeftOut[];
   /** The arguments and results of which some or all values could not be generated. */
   readonly missingValues: readonly LeftOut[];
-  readonly deployment: DeploymentSummary | undefined;
+  readonly deployment?: DeploymentSummary;
+  /** For a deployment: what its verdict needs and no run has reached, and what was not compared (commit/judge-commit.ts). */
+  readonly commit?: { readonly unreached: readonly LeftOut[]; readonly mayDiffer: readonly string[] };
   readonly seedStates: number;
   readonly scenarios: number;
   readonly states: number;
@@ -55,14 +58,11 @@ interface PassResult {
   readonly singleFailure: Finding | undefined;
 }
 
-/** With `deployment`, the calls race with that instead of each other. Errors: MK_START_FAILED, MK_NONDETERMINISTIC. */
+/** Errors: MK_START_FAILED, MK_NONDETERMINISTIC. */
 export async function findRaces(
   apps: readonly GivenApp[],
   { maxStates = Infinity, ...options }: WatchOptions & { readonly maxStates?: number | undefined },
-  deployment?: Deployment,
 ): Promise<RaceSearch> {
-  const deploying = deployment && (await import("./deployed-calls.ts"));
-  const seconds = Number(options.maxSeconds ?? Infinity);
   const removeTraps = installTraps();
   try {
     const watch = new SearchWatch(options);
@@ -70,9 +70,7 @@ export async function findRaces(
     const passes: PairSearch[] = [];
     const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
     const search = (effectsFail: boolean): Promise<PassResult> => {
-      const pass = deployment
-        ? new deploying!.DeploymentSearch(apps, operations, effectsFail, deployment, seconds)
-        : new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
+      const pass = new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
       passes.push(pass);
       return runPass(pass, watch, () => countStates() >= maxStates, !effectsFail);
     };
@@ -90,10 +88,10 @@ export async function findRaces(
     const isPartial = passes.some(({ hasCutRuns }) => hasCutRuns) || notes.gaps.some(isFatal);
     return {
       end: verdict,
-      isWhole: verdict === "complete" && first.hasCalled && !isPartial,
+      isWhole: verdict === "complete" && first.scenarioCount > 0 && !isPartial,
       alwaysFailed: notes.failedCalls.alwaysFailed,
       stoppedIn,
-      bounds: `not tried: other values and states, three calls at once, and more than ${first.maxTimers} timers in a run`,
+      bounds: `not tried: other values and states, three calls at once, and more than ${maxTimersPerRun} timers in a run`,
       // Effects that never fail are no gap, because the second pass lets them fail.
       gaps: notes.gaps.filter(({ kind }) => kind !== "effect"),
       finding,
@@ -102,7 +100,6 @@ export async function findRaces(
       calls: first.calls(),
       leftOut: first.leftOut(verdict === "complete"),
       missingValues: first.missingValues(),
-      deployment: deployment?.summary,
       seedStates: first.seedCount,
       scenarios: passes.reduce((sum, { scenarioCount }) => sum + scenarioCount, 0),
       states: countStates(),

@@ -5,6 +5,7 @@
 import { type Outcome, Rejection } from "../../base/rejection.ts";
 import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
+import { parametersOf } from "../../service/parameters.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { isYielding } from "../../service/effect.ts";
 import type { GivenApp } from "../deploy/deployment.ts";
@@ -31,6 +32,12 @@ export interface ModelOperation {
   readonly defers: boolean;
 }
 
+/** A message of the apps, whether or not a generated client can send it. */
+export interface ModelMessage extends Pick<ModelOperation, "name" | "target" | "method"> {
+  readonly isForPeers: boolean;
+  readonly parameterNames: readonly string[];
+}
+
 /** A line of the report. The search never reads these texts. */
 export interface LeftOut {
   readonly what: string;
@@ -41,11 +48,12 @@ export interface LeftOut {
 const maxCalls = 24;
 /** The limit for the further calls that pass one pair of existing keys. */
 const maxCallsWithKeys = 4;
-/** The limit for the successful results of one effect. Each result multiplies the runs. */
-const maxResults = 4;
+/** The limit for the successful results of one effect. In a search for races, each result multiplies the runs. */
+const maxResults = { races: 4, commit: 8 } as const;
 
 export class Operations {
   readonly all: ModelOperation[] = [];
+  readonly messages: ModelMessage[] = [];
   /** The successful results of each effect, by its name. */
   readonly results = new Map<string, readonly unknown[]>();
   /** The methods that services call on each other. The search adds those that it observes. */
@@ -54,10 +62,13 @@ export class Operations {
   readonly #leftOut = new Map<string, string>();
   /** The arguments and results of which some or all values cannot be generated, by name. */
   readonly #missingValues = new Map<string, string>();
-  readonly #uncallable: { readonly method: string; readonly isForPeers: boolean }[] = [];
+  readonly #maxResults: number;
+  /** The codes with which each effect may reject, by its name. */
+  readonly #codes = new Map<string, readonly (string | number)[]>();
 
   /** Errors: MK_START_FAILED. */
-  constructor(apps: readonly GivenApp[]) {
+  constructor(apps: readonly GivenApp[], purpose: keyof typeof maxResults = "races") {
+    this.#maxResults = maxResults[purpose];
     const called: { readonly caller: ServiceClass; readonly method: string }[] = [];
     for (const { name: node, file, app } of apps) {
       const sources = new Sources(file);
@@ -65,9 +76,11 @@ export class Operations {
         for (const method of sources.calledMethods(target.type.name)) called.push({ caller: target.type, method });
         for (const method of Object.keys(target.type.messages ?? {})) this.#addMessage(target, method, sources);
       }
-      for (const [name, effect] of Object.entries(app.effects))
+      for (const [name, effect] of Object.entries(app.effects)) {
+        this.#codes.set(name, sources.rejectionCodes(name).slice(0, maxResults.races));
         if (isYielding(effect)) this.#addYieldingEffect(name, sources.result(name));
         else this.#addEffect(name, sources.result(name));
+      }
     }
     // The syntax tree does not tell the receiver of a call. The names of built-in methods and of the caller's own messages
     // probably belong to an ordinary object, such as a Map.
@@ -92,14 +105,17 @@ export class Operations {
 
   /** Whether the apps have a message that neither a generated client nor one of the services sends. */
   hasUnreachableMessage(): boolean {
-    return this.#uncallable.some(({ method, isForPeers }) => !isForPeers || !this.internalMethods.has(method));
+    return this.messages.some(
+      ({ name, method, isForPeers }) => this.#leftOut.has(name) && (!isForPeers || !this.internalMethods.has(method)),
+    );
   }
 
   /** The outcomes of the effects, in the form in which a world declares them. */
   effects(mayFail: boolean): Record<string, () => Outcome<unknown>[]> {
     const outcomesOf = (name: string, results: readonly unknown[]): Outcome<unknown>[] => {
       const outcomes = results.map((value): Outcome<unknown> => ({ ok: true, value }));
-      if (mayFail) outcomes.push({ ok: false, error: new Rejection(`${name} has failed`) });
+      for (const code of mayFail ? [undefined, ...this.#codes.get(name)!] : [])
+        outcomes.push({ ok: false, error: new Rejection(`${name} has failed${code ? ` (${code})` : ""}`, { code }) });
       return outcomes;
     };
     return Object.fromEntries(Array.from(this.results, ([name, results]) => [name, () => outcomesOf(name, results)]));
@@ -111,9 +127,10 @@ export class Operations {
     const entry = entryOf(type, method);
     const leaveOut = (why: string): void => {
       this.#leftOut.set(name, why);
-      this.#uncallable.push({ method, isForPeers: entry?.from === "peers" });
     };
     if (entry === undefined) return leaveOut("the class has no such method");
+    const parameterNames = parametersOf((type.prototype as Record<string, object>)[method]!);
+    this.messages.push({ name, target, method, isForPeers: entry.from === "peers", parameterNames });
     if (entry.from === "peers") return leaveOut("it is for peers only, so it runs only when a node sends it");
 
     const literals = sources.literals(type.name, method);
@@ -150,7 +167,7 @@ export class Operations {
       return;
     }
     // One result is enough if the program has nothing to branch on.
-    this.results.set(name, results.slice(0, hasChoice(shape) ? maxResults : 1));
+    this.results.set(name, results.slice(0, hasChoice(shape) ? this.#maxResults : 1));
     this.#noteUnsupported(what, shape);
   }
 
@@ -160,7 +177,7 @@ export class Operations {
     const item = shape.kind === "array" ? shape.item : unknownShape;
     const values = valuesOfShape(item, "result", noHints).filter((value) => value !== undefined);
     const results = values
-      .slice(0, hasChoice(item) ? maxResults : 1)
+      .slice(0, hasChoice(item) ? this.#maxResults : 1)
       .map((value, at) => [value, values[at + 1] ?? values[0]]);
     this.results.set(name, results.length === 0 ? [[]] : results);
     if (results.length === 0) this.#leftOut.set(what, "they have no type that can be read, so it yields none");

@@ -43,7 +43,7 @@ interface SearchNode extends Reached {
  * Follows runs breadth-first. `next` looks at a run, and returns those that go on from it by one move. Runs with the same
  * state and key are followed only once. Returns false if `visited` would grow beyond `max`.
  */
-export function followRuns<Run extends Reached>(
+function followRuns<Run extends Reached>(
   first: readonly Run[],
   { visited, max, keyOf }: { readonly visited: Set<string>; readonly max: number; keyOf(run: Run): string },
   next: (at: Run) => readonly Run[],
@@ -61,7 +61,7 @@ export function followRuns<Run extends Reached>(
   return true;
 }
 
-export function afterMove({ path, effects }: Reached, move: Move): Reached {
+function afterMove({ path, effects }: Reached, move: Move): Reached {
   return {
     state: move.to,
     path: [...path, move],
@@ -69,12 +69,7 @@ export function afterMove({ path, effects }: Reached, move: Move): Reached {
   };
 }
 
-/** "until answered" is like "one at a time", but timers fire only while a client waits. */
-export function runsFrom(
-  bench: Workbench,
-  start: Int32Array,
-  order: "overlapping" | "one at a time" | "until answered",
-): Runs {
+export function runsFrom(bench: Workbench, start: Int32Array, order: "overlapping" | "one at a time"): Runs {
   const runs: Omit<Runs, "isCut"> = { settled: [], stuck: [], failed: [] };
   const isSerial = order !== "overlapping";
   const maxTimers = isSerial ? maxTimersPerSerialRun : maxTimersPerRun;
@@ -94,7 +89,7 @@ export function runsFrom(
       return [];
     }
     const { moves, olderTimers } = isSerial ? serialMoves(all, at, isWaiting) : { moves: all, olderTimers: [] };
-    const mayFire = at.firedTimers < maxTimers && (order !== "until answered" || isWaiting);
+    const mayFire = at.firedTimers < maxTimers;
     return moves
       .filter(({ kind }) => kind !== "timer" || mayFire)
       .map((move) => ({

@@ -21,7 +21,7 @@ import {
   clientNames,
   describeActions,
   type Move,
-  refined,
+  refinementsOf,
   setupClient,
   worldOptions,
 } from "./workbench.ts";
@@ -31,6 +31,8 @@ export interface Scenario {
   readonly setup: readonly ClientCall[];
   /** The overlapping calls, one for each client. */
   readonly calls: readonly ClientCall[];
+  /** For a deployment, the client of each call. A client may then make several. */
+  readonly clients?: readonly number[];
   readonly effectsFail: boolean;
 }
 
@@ -46,30 +48,25 @@ export interface Finding {
 }
 
 /** Adds the deployment to a generated world. The old code's effects return values of the types that it declares. */
-export function deployedIn(
-  world: WorldDefinition,
-  deployment: Deployment,
-  old: Operations,
-  effectsFail: boolean,
-): WorldDefinition {
-  const before = new WorldDefinition(worldOptions(deployment.earlierApps, {}, old.effects(effectsFail)));
+export function deployedIn(world: WorldDefinition, deployment: Deployment, old: Operations): WorldDefinition {
+  const before = new WorldDefinition(worldOptions(deployment.earlierApps, {}, old.effects(true)));
   return deployment.worldOf(world, { before });
 }
 
 function worldOfScenario(
   apps: NodeApps,
   operations: Operations,
-  { setup, calls, effectsFail }: Scenario,
+  { setup, calls, clients: callers, effectsFail }: Scenario,
   deployment: Deployment | undefined,
   properties: readonly AnyProperty[] = [],
 ): WorldDefinition {
-  const clients = new Map<string, readonly ClientCall[]>(calls.map((call, client) => [clientNames[client]!, [call]]));
+  const clients: Map<string, readonly ClientCall[]> = Map.groupBy(calls, (_, at) => clientNames[callers?.[at] ?? at]!);
   if (setup.length > 0) clients.set(clientNames[setupClient], setup);
   const options = { ...worldOptions(apps, {}, operations.effects(effectsFail)), properties };
   if (deployment === undefined) return new WorldDefinition({ ...options, clients: Object.fromEntries(clients) });
   // The calls are not validated, because they may be for services that only the earlier release has.
   const world = Object.assign(new WorldDefinition(options), { clients });
-  return deployedIn(world, deployment, new Operations(deployment.earlierApps), effectsFail);
+  return deployedIn(world, deployment, new Operations(deployment.earlierApps, "commit"));
 }
 
 /** Takes the turns of a finding again in the world of its scenario, and returns them as a trace. */
@@ -81,12 +78,16 @@ export function counterexampleOf(
 ): Counterexample {
   return withTraps(() => {
     const definition = worldOfScenario(apps, operations, scenario, deployment);
+    const refined = refinementsOf(definition);
     const model = new AppModel(definition, { refined });
     const successors = new Successors(model.width);
     const actions = [0];
     let state = model.initial()[0]!;
     for (const move of path) {
-      const action = describeActions(model, state).findIndex((each) => each?.id === move.id);
+      const possible = [...model.actions(state)];
+      const action = describeActions(model, state, possible).findIndex(
+        (each, at) => each?.id === move.id && possible[at]!.effect.drawn === move.drawn,
+      );
       assert(action >= 0, "a scenario has the turns of the workbench");
       successors.begin(state, 0, 0);
       model.expand(state, successors);
@@ -125,7 +126,9 @@ export function worldOfTrace(
   const names = clientNames.slice(0, scenario.calls.length);
   const ended = always(asIfOneAtATime, (view) => names.some((name) => view.answers(name).length === 0) || what);
   const properties = property === asIfOneAtATime ? [ended] : [];
-  return withTraps(() => worldOfScenario(apps, new Operations(apps), scenario, deployment, properties));
+  return withTraps(() =>
+    worldOfScenario(apps, new Operations(apps, deployment && "commit"), scenario, deployment, properties),
+  );
 }
 
 function readScenario(text: string): Scenario {
@@ -133,7 +136,8 @@ function readScenario(text: string): Scenario {
     [call.node, call.service, call.method].every((each) => typeof each === "string") && Array.isArray(call.args);
   try {
     const scenario = valuesOf(Buffer.from(text, "base64"))[0] as Scenario;
-    if (scenario.setup.every(isCall) && scenario.calls.every(isCall) && scenario.calls.length <= setupClient)
+    const hasClient = (_: unknown, at: number): boolean => (scenario.clients?.[at] ?? at) in clientNames;
+    if (scenario.setup.every(isCall) && scenario.calls.every(isCall) && scenario.calls.every(hasClient))
       return scenario;
   } catch {
     // Bytes that cannot be decoded get the same error as a scenario of the wrong form.

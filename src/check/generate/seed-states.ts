@@ -44,7 +44,7 @@ export class SeedStates {
   }
 
   /** Yields the seed states, those with short setups first. Yields none if the nodes never come to rest after their birth. */
-  *all(withBoundaries = true): Iterable<SeedState> {
+  *all(): Iterable<SeedState> {
     const [born] = runsFrom(this.#bench, this.#bench.first, "one at a time").settled;
     if (born === undefined) return;
     const initial: SeedState = { state: born.state, setup: [], path: born.path, seen: [] };
@@ -74,7 +74,7 @@ export class SeedStates {
       if (seed === initial) preferred.push(...this.#populate(initial));
     }
 
-    for (const { seed, trial } of withBoundaries ? toRepeat.values() : []) {
+    for (const { seed, trial } of toRepeat.values()) {
       const boundary = this.#boundaryState(seed, trial);
       if (boundary === undefined || visited.has(boundary.state.join())) continue;
       visited.add(boundary.state.join());
@@ -96,14 +96,11 @@ export class SeedStates {
     const operations = this.#operations.all.filter((operation) => !this.#operations.isInternal(operation));
     const steps: SeedState[] = [];
     let seed = initial;
-    for (const [at, operation] of [...operations, ...operations].entries()) {
-      // A deployment is tried from the last state at rest, which should be a full one. So the first round leaves no work.
-      const leavesWork = ({ after }: Trial): boolean => this.#bench.model.deployments?.isAtRest(after!.state) === false;
+    for (const operation of [...operations, ...operations]) {
       const population = this.#population(seed.state);
       const [best] = this.#trials
         .of(operation, seed)
         .filter((trial) => trial.after !== undefined && this.#populationAfter(trial) > population)
-        .filter((trial) => at >= operations.length || !leavesWork(trial))
         .sort((a, b) => this.#populationAfter(b) - this.#populationAfter(a));
       if (best === undefined) continue;
       seed = this.#seedAfter(seed, best);

@@ -38,10 +38,9 @@ const creatingName = /^(?:place|create|new|open|order|draw|next|issue|register|b
 const compensatingName = /refund|cancel|undo/;
 const refusingResult =
   /^(?:rejected|refused|denied|declined|busy|taken|sold.?out|full|invalid|failed|error|unavailable|insufficient|conflict)/i;
-export const statisticColumn =
-  /\.#?(?:last[A-Z]\w*|\w*(?:[hH]its|[mM]isses|[aA]ttempts|[tT]ries|[cC]onflicts|[pP]eak\w*))$/;
-export const cacheColumn = /cache|memo(?!r)/i;
-export const idColumn = /(?:\.#?id|Id|\.keys\(\))$/;
+const statisticColumn = /\.#?(?:last[A-Z]\w*|\w*(?:[hH]its|[mM]isses|[aA]ttempts|[tT]ries|[cC]onflicts|[pP]eak\w*))$/;
+const cacheColumn = /cache|memo(?!r)/i;
+const idColumn = /(?:\.#?id|Id|\.keys\(\))$/;
 const serialNumberColumn = /(?:\.id|Id|[nN]umber|No|ticket|position)$/;
 const collectionColumn = /\[\]|\.get\(|\.keys\(/;
 /** A refused call must leave nothing behind in such a column. */

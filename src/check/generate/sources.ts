@@ -5,11 +5,15 @@
  * Types are returned as *shapes*: as much of a type as is needed to generate values of it (shapes.ts).
  */
 import { existsSync, readFileSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { forEachChild, isClass, keyName, type Node } from "../../compile/text/ast.ts";
 import { Declarations } from "../../compile/text/declarations.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
-import { unknownShape, type ValueShape } from "./shapes.ts";
+import { latestInstanceOfFile } from "../../heap/classes/module-instances.ts";
+import { shapeOfSchema } from "./schemas.ts";
+import { isKnown, unknownShape, type ValueShape } from "./shapes.ts";
 import { constantKeys, subtreeOf, TypeShapes } from "./type-shapes.ts";
 
 export interface DeclaredParameter {
@@ -22,16 +26,16 @@ const equalityOperators: ReadonlySet<string> = new Set(["==", "===", "!=", "!=="
 
 export class Sources {
   readonly #declarations = new Declarations();
-  readonly #shapes = new TypeShapes(this.#declarations);
+  readonly #shapes = new TypeShapes(this.#declarations, (name) => this.#shapeOfSchema(name));
+  readonly #files: readonly string[];
   /** The syntax trees of the modules. The app's own module is the first. */
   readonly #modules: Node[] = [];
   readonly #readsUser: boolean;
 
   /** `file` is the app's module. The modules that it imports are read too, except for packages. */
   constructor(file: string) {
-    for (const each of programFiles(file))
-      if (isCompilable(each) && existsSync(each))
-        this.#modules.push(this.#declarations.add(each, readFileSync(each, "utf8")));
+    this.#files = [...programFiles(file)].filter((each) => isCompilable(each) && existsSync(each));
+    for (const each of this.#files) this.#modules.push(this.#declarations.add(each, readFileSync(each, "utf8")));
     this.#readsUser = this.#modules.some((module) => subtreeOf(module).some(readsUserOfSender));
   }
 
@@ -74,6 +78,8 @@ export class Sources {
       const { type, value } = constant ?? node;
       const isUseful = typeof value === "number" || (typeof value === "string" && comparesValues(parent));
       if (type === "Literal" && isUseful) found.add(value);
+      if (typeof value === "number" && parent?.["right"] === node && /^(?:>|<=)$/.test(parent["operator"]))
+        found.add(value + 1);
       for (const key of constantKeys(constant)) found.add(key);
       if (node["object"]?.type === "ThisExpression") visit(this.#method(className, keyName(node["property"])));
       forEachChild(node, (child) => visit(child, node));
@@ -101,15 +107,38 @@ export class Sources {
     return this.#readsUser ? { kind: "string" } : undefined;
   }
 
-  /** The shape of an effect's result. The effect is a property in a top-level constant or in the default export. */
+  /** The shape of an effect's result. */
   result(effect: string): ValueShape {
+    const implementation = this.#effect(effect);
+    return implementation === undefined ? unknownShape : this.#shapes.ofResult(implementation);
+  }
+
+  /** The codes of the Rejections that an effect makes, also in the top-level functions that it calls. */
+  rejectionCodes(effect: string): (string | number)[] {
+    const nodes = new Set(subtreeOf(this.#effect(effect)));
+    for (const { callee } of nodes)
+      for (const node of subtreeOf(this.#declarations.topLevel(callee?.name ?? ""))) nodes.add(node);
+    const options = [...nodes].flatMap((node) => (node["callee"]?.name === "Rejection" ? subtreeOf(node) : []));
+    return [...new Set(options.flatMap(({ key, value }) => (key?.name === "code" ? (value.value ?? []) : [])))];
+  }
+
+  /** The function of an effect, which is a property in a top-level constant or in the default export. */
+  #effect(effect: string): Node | undefined {
     for (const owner of [...this.#modules.flatMap(constantNamesOf), "default"])
       for (const node of subtreeOf(this.#declarations.topLevel(owner))) {
         if (node.type !== "Property" || keyName(node["key"]) !== effect) continue;
         const implementation = this.#shapes.functionOf(node["value"]);
-        if (implementation !== undefined) return this.#shapes.ofResult(implementation);
+        if (implementation !== undefined) return implementation;
       }
-    return unknownShape;
+    return undefined;
+  }
+
+  /** Only a module that has been loaded has the value of a constant. */
+  #shapeOfSchema(name: string): ValueShape | undefined {
+    return this.#files
+      .map((file) => latestInstanceOfFile(pathToFileURL(file).href)?.variables()[name]?.() as StandardSchemaV1)
+      .map(shapeOfSchema)
+      .find(isKnown);
   }
 
   /** The class and those of its superclasses that the program declares. */

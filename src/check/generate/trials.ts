@@ -54,8 +54,6 @@ export class Trials {
   readonly unusable = new Map<string, string>();
   /** The first call that throws by itself although generated values cannot be to blame. */
   throwing: { readonly seed: SeedState; readonly call: ClientCall } | undefined;
-  /** All trials that were kept, each with its seed state, the earliest first. */
-  readonly kept: { readonly seed: SeedState; readonly trial: Trial }[] = [];
   readonly #bench: Workbench;
   readonly #operations: Operations;
   /** The kept trials, by operation and state. */
@@ -91,7 +89,6 @@ export class Trials {
       if (trial !== undefined && !trial.isRefused) kept.push(trial);
     }
     this.#cache.set(key, kept);
-    for (const trial of kept) this.kept.push({ seed, trial });
     return kept;
   }
 
@@ -141,9 +138,7 @@ export class Trials {
   /** Makes one call by itself. Returns undefined, and records why, if the call cannot be used. */
   run(operation: ModelOperation, call: ClientCall, seed: SeedState): Trial | undefined {
     const bench = this.#bench;
-    // The search of a deployment fires the timers itself, for the few calls that are kept.
-    const order = bench.model.deployments === undefined ? "one at a time" : "until answered";
-    const runs = runsOfCall(runsFrom(bench, bench.withCall(seed.state, setupClient, call), order));
+    const runs = runsOfCall(runsFrom(bench, bench.withCall(seed.state, setupClient, call), "one at a time"));
     const [failed] = runs.failed;
     if (failed !== undefined && isProgramToBlame(operation, [...seed.path, ...failed.path]))
       this.throwing ??= { seed, call };

@@ -30,7 +30,7 @@ const keywordShapes: Readonly<Record<string, ValueShape>> = {
   TSUnknownKeyword: { kind: "string" },
 };
 
-/** One level of a type takes about two nodes of the tree, such as an annotation and the type in it. */
+/** One level of a type takes about two nodes of the tree, such as a reference and its declaration. */
 const maxTypeDepth = 2 * maxShapeDepth;
 const comparisons: ReadonlySet<string> = new Set(["==", "===", "!=", "!==", "<", "<=", ">", ">="]);
 const stringFunctions: ReadonlySet<string> = new Set(["text", "String", "toString", "randomUUID"]);
@@ -39,8 +39,11 @@ const unreadExpression = unsupportedShape("an expression without a type");
 
 export class TypeShapes {
   readonly #declarations: Declarations;
+  readonly #ofSchema: (name: string) => ValueShape | undefined;
 
-  constructor(declarations: Declarations) {
+  /** `ofSchema` returns the shape of the schema that a top-level constant holds. */
+  constructor(declarations: Declarations, ofSchema: (name: string) => ValueShape | undefined) {
+    this.#ofSchema = ofSchema;
     this.#declarations = declarations;
   }
 
@@ -50,6 +53,7 @@ export class TypeShapes {
     const inner = (next: Node | undefined): ValueShape => this.ofType(next, depth + 1);
     switch (type.type) {
       case "TSTypeAnnotation":
+        return this.ofType(type["typeAnnotation"], depth);
       case "TSParenthesizedType":
       case "TSTypeAliasDeclaration":
         return inner(type["typeAnnotation"]);
@@ -102,7 +106,9 @@ export class TypeShapes {
     if (declared !== undefined) return this.ofType(declared, depth);
     const typeArguments: readonly Node[] = reference["typeArguments"]?.params ?? [];
     const builtIn = builtInShape(name, this.ofType(typeArguments[0], depth), this.ofType(typeArguments[1], depth));
-    return builtIn ?? temporalShape(qualifiedName(typeName)) ?? unsupportedShape(qualifiedName(typeName));
+    // Each library has its own spelling of `z.infer<typeof schema>`.
+    const inferred = this.#ofSchema(typeArguments[0]?.["exprName"]?.name ?? "");
+    return builtIn ?? inferred ?? temporalShape(qualifiedName(typeName)) ?? unsupportedShape(qualifiedName(typeName));
   }
 
   /** The shape of `keyof typeof table` or `(typeof list)[number]`, given the `typeof` in it. */

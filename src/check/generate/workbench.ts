@@ -9,9 +9,13 @@ import { type ClientCall, WorldDefinition, type WorldOptions } from "../../sim/w
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { bytesKey } from "../node/messages.ts";
 import { type EventSubject, type NodeEvent, subjectOfEvent } from "../node/node-events.ts";
+import type { TurnEffect } from "../node/turn-table.ts";
 import { Successors } from "../tables/model.ts";
+import type { Refinements } from "../tables/refinements.ts";
 import type { Action } from "../world/actions.ts";
 import { AppModel } from "../world/app-model.ts";
+import type { DeployedWorld } from "../world/deployed-world.ts";
+import type { NodeStart } from "../world/model-deployments.ts";
 
 export type NodeApps = readonly { readonly name: string; readonly app: AppDefinition }[];
 
@@ -22,25 +26,37 @@ export const setupClient = 2;
 
 /**
  * The refinements of the model. Runs are short, so it can afford to fire timers only in the orders that a real node
- * allows.
+ * allows. That does not hold for a deployment, whose runs follow a loop of timers until its state repeats.
  */
-export const refined = { exactTimers: true } as const;
+export function refinementsOf({ deployment }: DeployedWorld): Refinements {
+  return deployment === undefined ? { exactTimers: true } : { time: true, leaps: true };
+}
 
 /** One turn that can happen in a state. */
-export interface Move extends EventSubject {
+interface TurnFacts extends EventSubject {
   readonly kind: NodeEvent["kind"];
   readonly node: string;
   /** The client, if the turn is its call. */
   readonly client: string | undefined;
-  /** Identifies the move among those of its state, also in another model of the same apps. */
+  /** Identifies the turn among those of its state, also in another model of the same apps. */
   readonly id: string;
   readonly isPeriodic: boolean;
-  readonly isRollback: boolean;
-  readonly hasReachedOut: boolean;
-  /** The index of the effect whose outcome the turn consumes, or -1. */
+  /** The index of the effect whose outcome the turn consumes, or -1. The next fields are about that outcome. */
   readonly endedPlace: number;
-  /** Whether that outcome is a failure. */
+  readonly outcome: number;
   readonly hasFailed: boolean;
+}
+
+/** A turn that runs only when its moves are asked for. */
+export interface OpenTurn extends TurnFacts {
+  moves(): readonly Move[];
+}
+
+/** One way in which a turn can go. */
+export interface Move extends TurnFacts {
+  /** What the turn draws by chance, in words. */
+  readonly drawn: string;
+  readonly hasReachedOut: boolean;
   readonly to: Int32Array;
   /** The effects that the turn starts. */
   readonly effects: readonly StartedEffect[];
@@ -68,34 +84,34 @@ export function worldOptions(
 }
 
 /**
- * Describes the actions of a state as data, in the order of the model. A generated model has no faults, so their
+ * Describes the actions or turns of a state as data, in the order of the model. A generated model has no faults, so their
  * entries are undefined.
  */
 export function describeActions(
   model: AppModel,
   state: Int32Array,
-  actions: Iterable<Action> = model.actions(state),
-): (Omit<Move, "to" | "effects"> | undefined)[] {
-  const counts = new Map<string, number>();
-  return [...actions].map(({ node, event, from, client, effect }) => {
+  actions: Iterable<Pick<Action, "node" | "event">>,
+): (TurnFacts | undefined)[] {
+  const alike = new Map<string, NodeEvent[]>();
+  return Array.from(actions, ({ node, event }) => {
     if (event === undefined || event.kind === "restart" || event.kind === "lost") return undefined;
     const { number, states } = model.nodes.find(({ name }) => name === node)!;
     const viewed = states.view(state[number]!);
     const subject = subjectOfEvent(event, viewed);
-    const key = JSON.stringify([node, event.kind, subject, from, client, effect.drawn]);
-    // Several actions may have the same description, such as two timers of one method, so they are numbered.
-    const earlier = counts.get(key) ?? 0;
-    counts.set(key, earlier + 1);
+    const client = event.kind === "call" ? event.client : undefined;
+    const key = JSON.stringify([node, event.kind, subject, event.kind === "message" && event.from, client]);
+    // Several turns may have the same description, such as two timers of one method, so they are numbered.
+    const events = alike.getOrInsert(key, []);
+    if (!events.includes(event)) events.push(event);
     return {
       ...subject,
       kind: event.kind,
       node,
       client,
-      id: `${key} ${earlier}`,
+      id: `${key} ${event.kind === "start" ? 0 : events.indexOf(event)}`,
       isPeriodic: event.kind === "timer" && [...viewed.state.timers.values()][event.place]!.periodMs !== 0,
-      isRollback: event.kind === "start" && !viewed.runsEarlierRelease,
-      hasReachedOut: effect.hasReachedOut === true,
       endedPlace: event.kind === "effect" ? event.place : -1,
+      outcome: event.kind === "effect" ? model.clients.states.outcomeNumber(event.outcome) : -1,
       hasFailed: event.kind === "effect" && !event.outcome.ok,
     };
   });
@@ -118,21 +134,21 @@ export class Workbench {
   readonly #readyByKey = new Map<string, number>();
   /** The same states by the call's object, which saves encoding the call again. */
   readonly #readyByCall = new WeakMap<ClientCall, number>();
-  readonly #moves = new Map<string, readonly Move[]>();
-  readonly #starts = new Map<string, readonly Move[]>();
+  readonly #turns = new Map<string, readonly OpenTurn[]>();
   readonly #successors: Successors;
 
   /** `deploy` adds a deployment to a world. The caller must release the model. Errors: MK_START_FAILED, MK_WORLD_INVALID. */
   constructor(apps: NodeApps, effects: WorldOptions["effects"], deploy = (world: WorldDefinition) => world) {
     this.#world = new OpenWorld(worldOptions(apps, Object.fromEntries(clientNames.map((name) => [name, []])), effects));
-    this.model = new AppModel(deploy(this.#world), { refined });
+    const world = deploy(this.#world);
+    this.model = new AppModel(world, { refined: refinementsOf(world) });
     this.first = this.model.initial()[0]!;
     this.#successors = new Successors(this.model.width);
   }
 
-  /** The number of states whose moves are known. */
+  /** The number of states whose turns are known. */
   get states(): number {
-    return this.#moves.size;
+    return this.#turns.size;
   }
 
   /** The state in which a client has forgotten its last call, and is about to make this one, if any. */
@@ -185,34 +201,42 @@ export class Workbench {
     }));
   }
 
-  /** The turns that can happen next. Errors: MK_NONDETERMINISTIC. */
+  /** The ways in which the turns that can happen next can go. Errors: MK_NONDETERMINISTIC. */
   moves(state: Int32Array): readonly Move[] {
-    return this.#movesOf(state, this.#moves, "turns");
+    return this.turns(state).flatMap((turn) => turn.moves());
   }
 
-  /** The deployments and rollbacks that can happen next. */
-  starts(state: Int32Array): readonly Move[] {
-    return this.#movesOf(state, this.#starts, "starts");
+  turns(state: Int32Array): readonly OpenTurn[] {
+    return this.#turns.getOrInsertComputed(state.join(), () => this.#opened(state, this.model.lazyTurns(state)));
   }
 
-  #movesOf(state: Int32Array, cache: Map<string, readonly Move[]>, which: "turns" | "starts"): readonly Move[] {
-    const { model } = this;
-    const key = state.join();
-    const known = cache.get(key);
-    if (known !== undefined) return known;
+  /** Returns undefined if the start is refused. */
+  start(state: Int32Array, start: NodeStart): Move | undefined {
+    const deployments = this.model.deployments!;
+    const run = (successors: Successors): TurnEffect[] =>
+      deployments.waysOf(start, state).map((effects) => {
+        deployments.apply({ start, effects }, successors);
+        return effects[0]!;
+      });
+    const [turn] = this.#turns.getOrInsertComputed(`${start.name} ${state.join()}`, () =>
+      this.#opened(state, [{ node: start.name, event: { kind: "start" }, run }]),
+    );
+    return turn!.moves()[0];
+  }
 
-    const successors = this.#successors;
-    successors.begin(state, 0, 0);
-    if (which === "turns") model.expand(state, successors, false);
-    else model.deployments!.expand(state, successors);
-    const actions = which === "turns" ? model.actions(state, false) : model.deployments!.actions(state);
-    const moves = describeActions(model, state, actions).flatMap((action, at) => {
-      if (action === undefined) return [];
-      const to = successors.row(at);
-      return [{ ...action, to, effects: this.#startedEffects(action, state, to) }];
+  #opened(state: Int32Array, turns: ReturnType<AppModel["lazyTurns"]>): OpenTurn[] {
+    return describeActions(this.model, state, turns).flatMap((facts, at) => {
+      if (facts === undefined) return [];
+      let moves: Move[] | undefined;
+      const run = (): Move[] => {
+        this.#successors.begin(state, 0, 0);
+        return turns[at]!.run(this.#successors).map(({ drawn, hasReachedOut = false }, way) => {
+          const to = this.#successors.row(way);
+          return { ...facts, drawn, hasReachedOut, to, effects: this.#startedEffects(facts, state, to) };
+        });
+      };
+      return { ...facts, moves: () => (moves ??= run()) };
     });
-    cache.set(key, moves);
-    return moves;
   }
 
   /** The effects that are pending after a turn and were not before it, as a difference of multisets. */

@@ -18,6 +18,9 @@ import { nativeDefineProperty } from "../../heap/objects/own-properties.ts";
  */
 const maxTracesPerHandler = 50;
 
+/** The members of `this.turn` that leave work behind without an `await`. */
+export const waitingMembers: ReadonlySet<string> = new Set(["schedule", "every", "when", "outside"]);
+
 type Method = (...args: unknown[]) => unknown;
 
 export class CheckedTurn implements TrappedTurn {
@@ -34,13 +37,16 @@ export class CheckedTurn implements TrappedTurn {
   readonly timerLocations = new Map<string, Set<string>>();
   readonly #notes: SearchNotes;
   readonly #chance: Chance;
+  readonly #notesWaits: boolean;
   readonly #traceCounts = new Map<string, number>();
   /** The timers whose `dueAt` is an accessor now, each with its value. */
   readonly #watchedTimers = new Map<TimerState, () => number>();
   /** Whether MaceKen's own code is running. Its libraries may read the clock, which is no gap. */
   #isInside = false;
 
-  constructor(notes: SearchNotes, chance: Chance) {
+  /** With `notesWaits`, every line that leaves work behind is recorded, although that is slow. */
+  constructor(notes: SearchNotes, chance: Chance, notesWaits: boolean) {
+    this.#notesWaits = notesWaits;
     this.#notes = notes;
     this.#chance = chance;
   }
@@ -90,10 +96,12 @@ export class CheckedTurn implements TrappedTurn {
     } finally {
       this.#isInside = false;
     }
+    const location = this.#notesWaits && waitingMembers.has(name) ? programLocation() : undefined;
+    if (location !== undefined) this.#notes.waitLines.add(location);
     if (result instanceof TimerState) this.#timerSet(result);
     else if (name === "outside") {
       const effect = typeof args[0] === "string" ? args[0] : (args[0] as { readonly effect: string }).effect;
-      addLocation(this.effectLocations, effect, this.#locate(effect));
+      addLocation(this.effectLocations, effect, location ?? this.#locate(effect));
     }
     return result;
   }

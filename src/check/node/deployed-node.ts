@@ -29,6 +29,7 @@ import { isMismatch } from "../../turn/state/mismatches.ts";
 import { declareTables, labelsOfRoot, type NodeState, type ReplyState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { isHeldLetter } from "../../turn/work/letter-view.ts";
+import { changedParameters } from "./changed-parameters.ts";
 import { LoadedNode, type TurnEnd } from "./loaded-node.ts";
 import { type NodeMoment, phases, type RanTurn } from "./node-moment.ts";
 
@@ -55,8 +56,9 @@ export class DeployedNode extends LoadedNode {
     const maySleep = [...(started.state.keyed?.keys() ?? [])].some((key) => app.maySleep(key));
     if (maySleep && (started.hasReachedOut || hasSent(outputs, started.state)))
       notes.gap("sleeping", part?.node ?? name, undefined);
+    const [change] = changedParameters(moment.node, started);
     const ran = this.adopt(started, moment, outputs, () => moveState(started.heap, this.heap));
-    return { ...ran, fates: started.#fates };
+    return { ...ran, error: ran.error ?? change, fates: started.#fates };
   }
 
   /** Fills the empty heap, and returns what the first turn has to do. Throws a MaceKenError if the app does not fit the data. */

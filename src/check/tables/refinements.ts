@@ -14,6 +14,8 @@ export interface Refinements {
   readonly restarts?: true;
   /** Time passes. */
   readonly time?: true;
+  /** With `time`: the clock stands still, except that it may leap ahead once, in a turn that reads it. */
+  readonly leaps?: true;
   /** More random numbers are tried. */
   readonly chance?: true;
   /** Timers are counted down even when they are far from due. */

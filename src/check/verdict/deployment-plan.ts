@@ -1,6 +1,10 @@
 /** What the check of a deployment is given, and what it reports. */
 
 export const startIsAccepted = "a refused start is accepted in the end";
+export const startIsAcceptedAtOnce = "the start is accepted at every wait";
+export const parametersAreKept = "waiting effects and timers keep their parameters";
+/** The text of a start's failure begins with this if it violates `parametersAreKept`. */
+export const otherParameters = "work that waits at the start gets other parameters: ";
 export const asIfDeployedAtRest = "calls end as if no work was under way at the deployment";
 
 /**

@@ -4,6 +4,7 @@
  */
 import { FailedCalls } from "../../sim/judges/failed-calls.ts";
 import { type CheckGap, type GapKind, gapKinds, gapOf } from "./gaps.ts";
+import type { SourceLocation } from "./source-location.ts";
 
 interface NotedGap {
   readonly names: Set<string>;
@@ -13,6 +14,8 @@ interface NotedGap {
 export class SearchNotes {
   readonly ran = new Set<string>();
   readonly reached = new Set<string>();
+  /** The lines of the program that have set a timer or a callback, or requested an effect. */
+  readonly waitLines = new Set<SourceLocation>();
   readonly failedCalls = new FailedCalls();
   readonly #gaps = new Map<GapKind, NotedGap>();
 

@@ -74,6 +74,7 @@ export interface DeployingModel {
   readonly clients: ModelClients;
   readonly notes: SearchNotes;
   sourceOfStart(index: number): number;
+  failureNumber(failure: string): number;
   send(from: number, sent: readonly number[], successors: Successors): void;
 }
 
@@ -153,14 +154,14 @@ export class ModelDeployments {
   }
 
   accepted(state: Int32Array): AcceptedStart[] {
-    return this.starts(state).flatMap((start) => this.#waysOf(start, state).map((effects) => ({ start, effects })));
+    return this.starts(state).flatMap((start) => this.waysOf(start, state).map((effects) => ({ start, effects })));
   }
 
   expand(state: Int32Array, successors: Successors): void {
     for (const start of this.starts(state)) {
       // Fairness must not skip a start for ever because it is refused now and then.
       if (this.refusalOf(start, state) === undefined)
-        for (const effects of this.#waysOf(start, state)) this.apply({ start, effects }, successors);
+        for (const effects of this.waysOf(start, state)) this.apply({ start, effects }, successors);
       else if (start.isDue) successors.fairness.push(-1, this.#model.sourceOfStart(start.index) | sourceFlag.blocked);
     }
   }
@@ -177,7 +178,8 @@ export class ModelDeployments {
   apply({ start, effects }: AcceptedStart, successors: Successors): void {
     successors.add(this.#model.sourceOfStart(start.index) | (start.isDue ? 0 : sourceFlag.optional));
     for (const [at, { number }] of start.parts.entries()) {
-      const { to, sent, answered } = effects[at]!;
+      const { to, sent, answered, failure } = effects[at]!;
+      if (failure !== undefined) successors.set(this.#model.layout.failure, this.#model.failureNumber(failure));
       successors.set(number, to);
       this.#model.send(number, sent, successors);
       for (let i = 0; i < answered.length; i += 2)
@@ -186,7 +188,7 @@ export class ModelDeployments {
   }
 
   /** The ways in which a start can go, each with an effect for each part. There are none if a part refuses. */
-  #waysOf({ parts }: NodeStart, state: Int32Array): TurnEffect[][] {
+  waysOf({ parts }: NodeStart, state: Int32Array): TurnEffect[][] {
     this.#hasMetWork ||= !this.isAtRest(state);
     let ways: TurnEffect[][] = [[]];
     for (const { turns, number } of parts) {
@@ -198,7 +200,7 @@ export class ModelDeployments {
 
   /** Says why the start is refused, or returns undefined if it is not. */
   refusalOf(start: NodeStart, state: Int32Array): string | undefined {
-    if (this.#waysOf(start, state).length > 0) return undefined;
+    if (this.waysOf(start, state).length > 0) return undefined;
     const why = start.parts.map(({ turns, number }) => turns.refusals.get(state[number]!)).find(Boolean);
     const refusal = `the ${start.isRollback ? "rollback" : "deployment"} of ${start.name} is refused: ${why}`;
     const { refusals } = this.#releases;

@@ -18,7 +18,7 @@ import {
   noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
 import { lookAhead, refusedForEver, stepsAhead } from "./look-ahead.ts";
-import { startIsAccepted } from "../verdict/deployment-plan.ts";
+import { otherParameters, parametersAreKept, startIsAccepted } from "../verdict/deployment-plan.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { locationOfUse } from "../verdict/source-location.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
@@ -76,7 +76,7 @@ export class WorldRules implements SearchRules {
     const failure = this.#model.failureIn(state);
     if (failure !== undefined) {
       this.#paths?.skip();
-      return this.#broke(noHandlerThrows, failure);
+      return this.#broke(failure.startsWith(otherParameters) ? parametersAreKept : noHandlerThrows, failure);
     }
     const memory = this.#memory;
     memory.turnTo(state);

@@ -5,6 +5,8 @@
 import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
+import { judgeCommit } from "../../check/commit/judge-commit.ts";
+import type { RealCall } from "../../check/commit/real-calls.ts";
 import { findRaces } from "../../check/generate/find-races.ts";
 import { counterexampleOf, scenarioAsText } from "../../check/generate/scenario.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -16,7 +18,8 @@ import { jsonOfSearch, reportOfSearch } from "./generated-report.ts";
 import { worldAsModule } from "./generated-module.ts";
 import { exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
-const defaultSeconds = 20;
+/** The check of a commit has a budget of its own, so its limit only ends a handler that never returns. */
+const defaultSeconds = { races: 20, commit: 900 } as const;
 const supportedOptions = new Set([
   "max-states",
   "max-seconds",
@@ -36,13 +39,15 @@ export async function checkApps(
   command: CommandSpec,
   input: CommandInput,
   apps: readonly LoadedApp[],
-  { maxStates, maxSeconds = defaultSeconds, signal }: CheckOptions,
+  { maxStates, maxSeconds, signal }: CheckOptions,
   plan: DeploymentPlan | undefined,
+  realCalls: readonly RealCall[],
 ): Promise<number> {
   const { flags, values, lists } = input;
   const isGiven = (name: string): boolean =>
     flags[name] === true || values[name] !== undefined || (lists[name]?.length ?? 0) > 0;
-  const other = Object.keys(command.options).find((name) => isGiven(name) && !supportedOptions.has(name));
+  const isSupported = (name: string): boolean => supportedOptions.has(name) || (name === "from" && plan !== undefined);
+  const other = Object.keys(command.options).find((name) => isGiven(name) && !isSupported(name));
   if (other !== undefined) throw usage(command, `--${other} needs a world; --print-world writes one for these apps`);
   const json = flags["json"] === true;
   if (json && flags["print-world"] === true) throw usage(command, "--print-world cannot be combined with --json");
@@ -51,7 +56,11 @@ export async function checkApps(
   const deployment = plan && (await loadDeployment(plan, path, apps));
   const begun = performance.now();
   const seconds = (): number => (performance.now() - begun) / 1000;
-  const search = await findRaces(apps, { maxStates, maxSeconds, signal, heedsInterrupt: true }, deployment);
+  const limits = { maxStates, signal, heedsInterrupt: true };
+  const search =
+    deployment === undefined
+      ? await findRaces(apps, { ...limits, maxSeconds: maxSeconds ?? defaultSeconds.races })
+      : await judgeCommit(apps, deployment, { ...limits, maxSeconds: maxSeconds ?? defaultSeconds.commit, realCalls });
   if (flags["print-world"] === true) {
     await print(worldAsModule(apps, search));
     return exitCode.ok;

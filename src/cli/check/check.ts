@@ -7,6 +7,7 @@ import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
+import { type RealCall, realCallsIn } from "../../check/commit/real-calls.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -48,8 +49,14 @@ export const command: CommandSpec = {
     "statistics (`hits`, `lastSeen`); gaps in a `cache`; and repeated effects named like reads (`fetchPrice`).",
     "",
     "With --deployed, each node begins with the code of that release, and is deployed at any moment: the new code starts on its",
-    "state, as in production. A world's properties are judged while all nodes run the new code. For apps, the calls must end as",
-    "they can end if no work is under way at the deployment, apart from the order of lists, ids, times, statistics and caches.",
+    "state, as in production. A world's properties are judged while all nodes run the new code.",
+    "",
+    "For apps, --deployed first drives each message through each of its waits, and deploys there. Pairs of calls follow, up to a",
+    "hundredth of --max-states (default 100000), so the verdict is the same on every machine. The calls must end as they can end if no",
+    "work is under way at the deployment, in every field, answer and argument of an effect that the app's `mayDiffer` does not name.",
+    "Exit code 0: the code is the same, or each message that can start waiting work has run with accepted arguments, and the commit",
+    `was deployed without harm at each wait that it can reach. Exit code ${exitCode.violated}: a run ends wrongly, or the start is refused at a wait.`,
+    `Exit code ${exitCode.incomplete}: a message or a wait was not reached, and the report says what to add.`,
     "",
     "--print-world prints a world with the calls that caused the violation, or with a typical pair of calls. That world does",
     "not compare overlapping calls with calls made one at a time: write a property for that.",
@@ -81,7 +88,7 @@ export const command: CommandSpec = {
       type: "string",
       value: "DIR",
       multiple: true,
-      help: "start with the state of the node in this data directory",
+      help: "start with the state of the node in this data directory; for apps with --deployed, take calls from its histories",
     },
     deployed: {
       type: "string",
@@ -151,7 +158,16 @@ async function run(input: CommandInput): Promise<number> {
   const { checkApps } = await import("./check-apps.ts");
   const deploying = plan && (await import("../../check/check-deployment.ts"));
   const apps = await loadApps(command, files);
-  if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interruptSignal() }, plan);
+  if (apps !== undefined) {
+    const realCalls: RealCall[] = [];
+    for (const directory of plan === undefined ? [] : input.lists["from"]!.flatMap(directoriesOfParts))
+      realCalls.push(
+        ...(await readBesideNode(directory, (disk) => [
+          ...realCallsIn(readDirectory(directory, Infinity, disk).kernel.view),
+        ])),
+      );
+    return checkApps(command, input, apps, { ...options, signal: interruptSignal() }, plan, realCalls);
+  }
   if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
   const present = await loadWorld(file);
   // The copy of the earlier release is only removed if a signal lets the process exit by itself.

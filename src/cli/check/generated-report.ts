@@ -6,7 +6,7 @@
  */
 import { formatName } from "../../base/service-key.ts";
 import { visibleText } from "../../base/visible-text.ts";
-import { asIfDeployedAtRest, startIsAccepted } from "../../check/verdict/deployment-plan.ts";
+import { asIfDeployedAtRest, parametersAreKept, startIsAcceptedAtOnce } from "../../check/verdict/deployment-plan.ts";
 import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
@@ -22,8 +22,11 @@ const maxShown = 6;
 
 function propertiesOf(apps: readonly LoadedApp[], { deployment }: RaceSearch): string[] {
   const hasLists = apps.some(({ app }) => app.kinds.lists.size > 0);
-  const compared = deployment === undefined ? [asIfOneAtATime] : [asIfDeployedAtRest, startIsAccepted];
-  return [noHandlerThrows, everythingEnds, ...compared, ...(hasLists ? [listsAreRight] : [])];
+  const compared =
+    deployment === undefined
+      ? [everythingEnds, asIfOneAtATime]
+      : [asIfDeployedAtRest, parametersAreKept, startIsAcceptedAtOnce];
+  return [noHandlerThrows, ...compared, ...(hasLists ? [listsAreRight] : [])];
 }
 
 const block = (title: string, lines: readonly string[]): string =>
@@ -54,23 +57,30 @@ export function reportOfSearch(
   found: Counterexample | undefined,
   seconds: number,
 ): string {
-  const { operations, scenarios, seedStates, states, finding } = search;
+  const { operations, scenarios, seedStates, states, finding, commit } = search;
   const effects = Array.from(
     operations.results,
     ([name, results]) => `the effect ${name} returns ${choices(results)}, or fails`,
   );
   const gaps = search.gaps.map(({ what, places }) => (places.length === 0 ? what : `${what} (${places.join(", ")})`));
+  if (search.deployment?.nodes.length === 0)
+    return `no violation found: the code is the same as in ${search.deployment.release}, so there is nothing to deploy\n${block("not fully explored:", gaps)}`;
+  const searches =
+    commit === undefined
+      ? `small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}`
+      : `runs with a deployment, in ${seedStates} ${seedStates === 1 ? "sequence" : "sequences"} of calls`;
   const made = [
     block(
-      `made a world of ${apps.map(({ name }) => name).join(", ")}, in which ann and ben make one call each, from these:`,
+      `made a world of ${apps.map(({ name }) => name).join(", ")}, in which ${commit ? "clients make calls" : "ann and ben make one call each,"} from these:`,
       [...(search.calls.size === 0 ? ["no calls"] : formatCalls(search)), ...effects],
     ),
     block(
       "left out:",
       allLeftOut(search).map(({ what, why }) => `${what}: ${why}`),
     ),
-    `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
+    `${scenarios.toLocaleString("en")} ${searches}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
     formatDeployment(search.deployment),
+    block("not compared, because `mayDiffer` names them:", commit?.mayDiffer ?? []),
   ].join("");
   if (found === undefined)
     return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${formatAlwaysFailed(search.alwaysFailed)}${search.bounds}\n${search.deployment === undefined ? "--print-world writes a world to which you can add your own calls and properties\n" : ""}`;
@@ -91,9 +101,23 @@ export function reportOfSearch(
 
 /** A search without calls has checked no property, so it must not read like a success. */
 function formatVerdict(apps: readonly LoadedApp[], search: RaceSearch): string {
-  if (search.deployment?.nodes.length === 0) return "no violation found: there is nothing to deploy\n";
+  if (search.commit !== undefined) return formatVerdictOnCommit(apps, search);
   if (search.scenarios === 0 || search.calls.size === 0) return `inconclusive: ${formatEnding(search)}\n`;
   return block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps, search));
+}
+
+function formatVerdictOnCommit(apps: readonly LoadedApp[], search: RaceSearch): string {
+  if (search.end === "stopped")
+    return `inconclusive: the search was stopped before its end${search.stoppedIn ? `, in ${search.stoppedIn}` : ""}; --max-states and --max-seconds are its limits\n`;
+  if (search.isWhole)
+    return block(
+      "no violation found: each message that can start waiting work has run with accepted arguments, and the commit was deployed at each wait that it can reach",
+      propertiesOf(apps, search),
+    );
+  const lines = search.commit!.unreached.map(({ what, why }) => visibleText(`${what}: ${why}`));
+  return `${block("inconclusive: the search could not look at these", lines)}To get further, give a schema `.concat(
+    "values with .meta({ examples: […] }), declare the return types of effects, add the apps of other nodes, or take real calls with --from DIR. A world can make any call.\n",
+  );
 }
 
 function formatEnding({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {
@@ -126,6 +150,7 @@ export function jsonOfSearch(
         ? null
         : { property: found.property, what: found.what, trace: found.steps, advice: found.advice },
     deployment: search.deployment,
+    ...search.commit,
     madeWorld: {
       nodes: apps.map(({ name }) => name),
       properties: propertiesOf(apps, search),

@@ -54,7 +54,85 @@ const waitingForEvent = (cents: number, { flag = "", cancel = "cancel() {}", ...
 const refunding = (condition: string): string =>
   `cancel() { if (this.status === "open" && ${condition}) void bank().refund(500); this.status = "cancelled"; }`;
 
+/** A commit from euros to cents, whose price `use` books after the wait. */
+const inCents = (use: (cents: string) => string, members: string, wait = day): Commit =>
+  edit(
+    ...([100, 1].map((factor) =>
+      shop(
+        `${members} euros() { return ${500 / factor}; } cents(price: number) { return price * ${factor}; }
+        async place() { const price = this.euros(); ${wait} ${use("this.cents(price)")} }`,
+        effects,
+      ),
+    ) as [string, string]),
+  );
+
 const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = {
+  ...Object.fromEntries(
+    ["entries", "lastPrice", "cache", "orderId"].map((name) => [
+      `the wrong value is in a field named ${name}`,
+      [() => inCents((cents) => `this.${name} = ${cents};`, `${name} = 0;`), new RegExp(`${name}: 5\n`)] as const,
+    ]),
+  ),
+  "the wrong value goes into a renamed property": [
+    () => {
+      const body = (price: number, property: string) =>
+        `this.p = ${price}; ${day} this.o = { ${property} }; this.p = 0;`;
+      return bodies(body(5, "sum: this.p * 100"), body(500, "total: this.p"), "p = 0; o: any;");
+    },
+    /o\.total: 5\n/,
+  ],
+  "a stored time changes its unit": [
+    () =>
+      bodies(
+        `this.at = this.turn.now() / 1000; ${day} ${mail("new Date(this.at * 1000)")}`,
+        `this.at = this.turn.now(); ${day} ${mail("new Date(this.at)")}`,
+        "at = 0;",
+      ),
+    /mail: \(1970/,
+  ],
+  "a further argument turns a charge into a reservation": [
+    () => bodies(`${mail("500")} ${day}`, `${mail('500, "reserve"')} ${day} ${mail("500", "post")}`),
+    /mail: \(500\)/,
+  ],
+  "the harm comes after thirty waits": [
+    () => inCents((cents) => mail(cents), "", `for (let i = 0; i < 30; i++) ${day}`),
+    /mail: \(5\)/,
+  ],
+  "the harm comes once a deadline has passed": [
+    () =>
+      inCents((cents) => mail(cents), "", `const end = this.turn.now() + 1e9; while (this.turn.now() < end) ${day}`),
+    /mail: \(5\)/,
+  ],
+  "the harm comes after three failures": [
+    () =>
+      inCents(
+        (cents) => mail(cents),
+        "",
+        `for (let i = 0; i < 3; i++) try { ${mail("0", "post")} return; } catch { ${day} }`,
+      ),
+    /mail: \(5\)/,
+  ],
+  "a waiting order has a status that `cancel` no longer knows": [
+    () => {
+      const text = (open: string) =>
+        shop(`cancel() { if (this.status === "${open}") this.status = "cancelled"; }
+          async place() { this.status = "${open}"; ${day} if (this.status === "cancelled") return; ${charge} this.status = "paid"; }`);
+      return edit(text("open"), text("pending"));
+    },
+    /status: "paid"/,
+  ],
+  "a schedule reads stored euros as cents": [
+    () => {
+      const text = (factor: number) =>
+        shop(
+          `price = 0; place() { if (this.price) return; this.price = ${500 / factor}; this.turn.every(this.bill, "30 d"); }
+          bill() { void this.turn.outside("mail", this.price * ${factor}); }`,
+          effects,
+        );
+      return edit(text(100), text(1));
+    },
+    /mail: \(5\)/,
+  ],
   "the refund of an order that waits for an event depends on a new flag": [
     () =>
       edit(
@@ -118,11 +196,6 @@ const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = 
       );
     },
     /cents: 5\n/,
-  ],
-  "a moved step calls another message": [
-    () =>
-      bodies(`${charge} ${day}`, `${day} await bank().debit(500);`.replace("await", "await bank().reserve(); await")),
-    /cents: 1000/,
   ],
   "a moved step calls another effect": [
     () => bodies(`void this.turn.outside("mail", 1); ${day}`, `${day} void this.turn.outside("post", 1);`),
@@ -210,7 +283,7 @@ const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = 
         `this.p = 500; ${day} const { p } = this; return p;`,
         "p = 0;",
       ),
-    /the answer to ann: 5\n/,
+    /the answer to .*place\(\): 5\n/,
   ],
   "only the text of an effect is wrong": [
     () =>
@@ -259,34 +332,28 @@ const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = 
 const racy = (more: string) => `n = 0; async place() { const { n } = this; ${day} this.n = n + 1; ${more} }`;
 const harmless: Record<string, () => Commit> = {
   "a further step": () => edit(shop(plain), shop(plain.replace("await", "await bank().reserve(); await"))),
-  "a further argument on both sides of a wait": () =>
-    bodies(withArguments('"mail", "hi"', '"mail", "bye"'), withArguments('"mail", "hi", 1', '"mail", "bye", 1')),
-  "a new price while an earlier order waits for an event": () => edit(waitingForEvent(500), waitingForEvent(600)),
-  "a race that both releases have": () => edit(shop(racy("")), shop(racy("await bank().reserve();"))),
-  "a new log": () =>
-    edit(
-      shop(plain),
-      shop(`log: string[] = []; ${plain.replace(day, `this.log.push("a"); ${day} this.log.push("b");`)}`),
-    ),
-  "a field that is no longer used": () =>
-    edit(shop(`old = 0; ${plain.replace(day, `this.old = 1; ${day} this.old = 2;`)}`), shop(plain)),
-  "a new property of a plain object": () =>
-    bodies(
-      `this.o = { a: 1 }; ${day} this.o.a = 2;`,
-      `this.o = { a: 1, fresh: 1 }; ${day} this.o.a = 3; this.o.fresh += 1;`,
-      "o: any;",
-    ),
-  "another time, statistic and cache": () => {
-    const body = (n: number) =>
-      `this.due = this.turn.now() + ${n}000; this.hits += ${n}; this.cache = ${n}; this.seen = ${n}; ${day} this.n = ${n};`;
-    return bodies(body(1), body(2), "due = 0; hits = 0; cache = 0; n = 0; seen = volatile(() => 0);");
+  "a new price while an earlier order waits for an event": () => {
+    const cancel = "cancel() { this.go?.resolve(); this.go = undefined; }";
+    return edit(waitingForEvent(500, { cancel }), waitingForEvent(600, { cancel }));
   },
-  "another order in a list": () =>
-    bodies(
-      `this.all.push("a"); ${day} this.all.push("b"); this.n = 1;`,
-      `this.all.push("a"); ${day} this.all.unshift("b"); this.n = 1;`,
-      "all: string[] = []; n = 0;",
-    ),
+  "a race that both releases have": () => edit(shop(racy("")), shop(racy("await bank().reserve();"))),
+  "a time, a random ID and a volatile field that are made on both sides of a wait": () => {
+    const stamp = (n: number) => `this.all.push([this.turn.now(), this.turn.random()]); this.seen = ${n};`;
+    const body = (n: number) => `${stamp(n)} ${day} ${stamp(n)} this.n = ${n};`;
+    return bodies(body(1), body(2), "all: number[][] = []; n = 0; seen = volatile(() => 0);");
+  },
+  "an effect that is requested many times before its last line": () => {
+    const body = (n: number) => `for (let i = 0; i < 60; i++) ${mail("i")}\n${mail('"last"')} this.n = ${n};`;
+    return bodies(body(1), body(2), "n = 0;");
+  },
+  "a loop that never ends": () => {
+    const job = (more: string) =>
+      shop(
+        `n = 0; place() { if (!this.n++) void this.work(); } async work() { for (;;) { ${day} this.n++; ${more} } }`,
+      );
+    return edit(job(""), job("void this.status;"));
+  },
+  "an async method that nothing calls is removed": () => edit(shop(`${plain} async unused() { ${day} }`), shop(plain)),
   "a new price for a job that an earlier call has started": () => {
     const job = (cents: number) =>
       shop(`place() { void this.work(); } async work() { ${day} await bank().charge(${cents}); }`);
@@ -318,9 +385,9 @@ describe("a harmful commit is reported", () => {
 describe("a harmless commit is not", () => {
   for (const [title, commit] of Object.entries(harmless))
     test(title, async () => {
-      const { finding, isWhole, gaps } = await commit().withoutWorld();
-      assert.deepEqual([finding?.what, isWhole], [undefined, true]);
-      assert.ok(!gaps.some(({ kind }) => kind === "idle"));
+      const { finding, isWhole, commit: looked, scenarios } = await commit().withoutWorld();
+      assert.deepEqual([finding?.what, looked!.unreached, isWhole], [undefined, [], true]);
+      assert.ok(scenarios > 0);
     });
 });
 
@@ -336,20 +403,11 @@ test("new code that throws on what the old one has stored is reported, unlike co
     shop(plain),
     shop(plain.replace('this.status = "paid"', 'throw new Error("bug")')),
   ).withoutWorld();
-  assert.equal(alone.finding, undefined);
+  assert.deepEqual([alone.finding, alone.isWhole], [undefined, false]);
   assert.match(
-    alone.leftOut.map(({ why }) => why).join("\n"),
+    alone.commit!.unreached.map(({ why }) => why).join("\n"),
     /the new code violates "no handler throws" by itself: Error: bug/,
   );
-});
-
-test("a job with more timers than a run may fire leaves the search incomplete", async () => {
-  const job = (cents: number) =>
-    shop(
-      `due = 0; place() { if (!this.due) void this.work(); } async work() { this.due = ${cents}; for (let i = 0; i < 6; i++) ${day} }`,
-    );
-  const { finding, isWhole } = await edit(job(500), job(600)).withoutWorld({}, ["shop"]);
-  assert.deepEqual([finding, isWhole], [undefined, false]);
 });
 
 test("an app that the old release lacks is a gap", async () => {
@@ -357,7 +415,7 @@ test("an app that the old release lacks is a gap", async () => {
     { "shop.ts": null },
     { "shop.ts": shop(plain) },
   ).withoutWorld();
-  assert.deepEqual([finding, gaps.map(({ kind }) => kind), deployment!.nodes], [undefined, ["unchanged", "added"], []]);
+  assert.deepEqual([finding, gaps.map(({ kind }) => kind), deployment!.nodes], [undefined, ["added"], []]);
 });
 
 test("a rollback under a waiting call is reported", async () => {

@@ -117,6 +117,34 @@ test("a package whose build is not committed is a gap", () => {
   );
 });
 
+test("a message that refuses all generated values gives 11, until the histories of a node have a call of it", () => {
+  const cwd = join(top, "histories");
+  const text = (factor: number): string =>
+    shop(`price = 0; place(code: string) { if (code.length * 3 !== 21) throw new Rejection("no such code"); void this.work(); }
+      async work() { this.price = ${500 / factor}; ${day} this.status = String(this.price * ${factor}); }`).replace(
+      "Order)",
+      `Order, { history: "1 d" })`,
+    );
+  writeFiles(cwd, { "package.json": `{ "name": "histories", "type": "module" }`, "shop.ts": text(100) });
+  writeFiles(cwd, {
+    "old/package.json": `{ "name": "histories", "type": "module" }`,
+    "old/shop.ts": text(100),
+    "serve.ts": `import { startNode } from "maceken"; import shop from "./shop.ts";
+      const node = await startNode({ app: shop, name: "shop", data: "data" });
+      await (node.client as any)("orders")("7").place("XK-2041");
+      await node.stop();`,
+  });
+  execFileSync(process.execPath, ["--import", "maceken/register", "serve.ts"], { cwd, stdio: "pipe" });
+  writeFiles(cwd, { "shop.ts": text(1) });
+  const blind = maceken(cwd, "check", "shop.ts", "--deployed", "old");
+  assert.equal(blind.code, 11, blind.text);
+  assert.match(blind.text, /inconclusive.*\n.*place: no call was accepted: .*no such code.*examples: \[CODE\]/);
+  const found = maceken(cwd, "check", "shop.ts", "--deployed", "old", "--from", "data");
+  assert.equal(found.code, 10, found.text);
+  assert.match(found.text, /place\("XK-2041"\)\n {2}deployed meanwhile:\n.*status: "5"/);
+  assert.match(maceken(cwd, "replay", "shop.trace.json").text, /every step did what was recorded/);
+});
+
 test("what cannot be checked is an error that says why", () => {
   git(top, "clone", "-q", "--depth", "1", pathToFileURL(root).href, "shallow");
   writeFiles(top, {

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { check, type CheckOptions, type CheckResult, type DeploymentPlan } from "#maceken/check/check.js";
 import { Deployment } from "#maceken/check/deploy/deployment.js";
-import { findRaces, type RaceSearch } from "#maceken/check/generate/find-races.js";
+import { type CommitOptions, judgeCommit } from "#maceken/check/commit/judge-commit.js";
+import type { RaceSearch } from "#maceken/check/generate/find-races.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { writeFiles } from "../../lib/consumer-project.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
@@ -93,13 +94,20 @@ export class Commit {
     return check(await load(file), { maxStates: 50_000, ...options, deployed: { release: this.old, file, ...plan } });
   }
 
-  async withoutWorld(plan: Partial<DeploymentPlan> = {}, names = ["shop", "bank"]): Promise<RaceSearch> {
+  async withoutWorld(
+    plan: Partial<DeploymentPlan> = {},
+    names = ["shop", "bank"],
+    options: CommitOptions = {},
+  ): Promise<RaceSearch> {
     const apps = [];
     for (const name of names) {
       const file = join(this.present, `${name}.ts`);
       apps.push({ name, file, app: (await load(file)) as AppDefinition });
     }
-    return findRaces(apps, {}, await Deployment.load({ release: this.old, ...plan }, apps[0]!.file, apps));
+    return judgeCommit(apps, await Deployment.load({ release: this.old, ...plan }, apps[0]!.file, apps), {
+      maxSeconds: 120,
+      ...options,
+    });
   }
 }
 

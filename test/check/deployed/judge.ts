@@ -1,6 +1,7 @@
 /**
  * Judges the checker's verdict on a pair of versions with real kernels, which are deployed by a real restart on their logs.
- * A violation must happen there when its trace is played. If the checker finds none, neither may runs in random orders.
+ * A violation must happen there when its trace is played, and the check without a world must report that commit too.
+ * If the checker finds none, neither may runs in random orders.
  */
 import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
@@ -38,10 +39,9 @@ class RealShop extends GatedKernels {
   deploy(name: NodeName): boolean {
     const [from, to] = this.starts[name] === 0 ? (["old", "present"] as const) : (["present", "old"] as const);
     try {
-      this.restart(name, {
-        app: appOf(this.#pair, name, to),
-        takesBack: to === "old" ? appOf(this.#pair, name, from).version : undefined,
-      });
+      // The version that was evaluated last owns the names of the classes, so the one that starts comes last.
+      const takesBack = to === "old" ? appOf(this.#pair, name, from).version : undefined;
+      this.restart(name, { app: appOf(this.#pair, name, to), takesBack });
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       this.restart(name, { app: appOf(this.#pair, name, from), takesBack: undefined });
@@ -170,12 +170,13 @@ export async function judgePair(pair: VersionPair): Promise<string> {
         `import { app, effect, ref, Service } from "maceken";\n${declarations}\nexport default ${app};`,
       ]),
     );
-  const { violation, end, deployment } = await new Commit(filesOf("old"), filesOf("present")).withWorld({
-    rollback: pair.rollback,
-  });
+  const commit = new Commit(filesOf("old"), filesOf("present"));
+  const { violation, end, deployment } = await commit.withWorld({ rollback: pair.rollback });
   if (violation !== undefined) {
     assert.equal(deployment!.cause, "deployment");
     confirm(pair, violation);
+    const { finding } = await commit.withoutWorld({ rollback: pair.rollback });
+    assert.ok(finding !== undefined, `without a world, the check misses this: ${violation.what}`);
     return violation.property;
   }
   assert.equal(end, "complete");

@@ -226,12 +226,16 @@ describe("a refused start", () => {
   ] as const)
     test(`is a violation if ${title}`, async () => {
       const commit = edit(before, after);
-      const expected = new RegExp(
-        `^a refused start is accepted in the end: .*the deployment of shop is refused: ${code}`,
+      const refusal = `.*the deployment of shop is refused: ${code}`;
+      assert.match(
+        wordsOf(await commit.withWorld()),
+        new RegExp(`^a refused start is accepted in the end: ${refusal}`),
       );
-      assert.match(wordsOf(await commit.withWorld()), expected);
       const { finding } = await commit.withoutWorld();
-      assert.match(`${finding?.property}: ${finding?.what}`, expected);
+      assert.match(
+        `${finding?.property}: ${finding?.what}`,
+        new RegExp(`^the start is accepted at every wait: ${refusal}`),
+      );
     });
 
   test("is not blamed on the old code", async () => {
@@ -286,7 +290,9 @@ describe("a mismatch", () => {
     test(`is held until the callee is deployed: ${place}`, async () => {
       const commit = paying(place, hold);
       assertHolds(await commit.withWorld(), ["mixed"]);
-      assert.equal((await commit.withoutWorld()).finding?.what, undefined);
+      // The start is refused while `place` awaits the old method, which only a world tolerates.
+      const expected = place.startsWith("async") ? "the start is accepted at every wait" : undefined;
+      assert.equal((await commit.withoutWorld()).finding?.property, expected);
     });
 
   test("that is held for ever is a violation", async () => {
@@ -300,7 +306,7 @@ describe("a mismatch", () => {
     const accepting = paying("place() { void this.work(); }", `${hold}, missingMethods: "dead-letters"`);
     assert.match(wordsOf(await accepting.withWorld({ rollback: true })), /is rolled back[^]*is left as a dead letter/);
     const { finding } = await accepting.withoutWorld({ rollback: true });
-    assert.match(finding!.what, /a call of shop that is held because of .*MK_METHOD_UNKNOWN/);
+    assert.match(finding!.what, /deployed meanwhile:\n.*status: "open"\n {2}dead letters in shop: 1/);
   });
 
   test("that is held is not sent again after its time limit", async () => {
@@ -398,7 +404,7 @@ describe("the verdict", () => {
 
   test("names it if the old code reads files", async () => {
     const reading = shop(plain, { top: `import { readFileSync } from "node:fs"; readFileSync("package.json");` });
-    assertHolds(await edit(reading, reading).withWorld(), ["files"]);
+    assertHolds(await edit(reading, `${reading} void 0;`).withWorld(), ["files"]);
   });
 
   test("is an error if the check cannot be made", async () => {
