@@ -6,11 +6,13 @@
  * until the schema accepts it (schemas.ts).
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { entryOf } from "../../service/message-table.ts";
+import type { ServiceClass } from "../../service/messages.ts";
 import { bytesOf } from "../../sim/world/message-copies.ts";
 import { bytesKey } from "../node/messages.ts";
 import { repairedValue, shapeOfSchema } from "./schemas.ts";
 import { hasChoice, isKnown, shapeOfValue, unknownShape, type ValueShape } from "./shapes.ts";
-import type { DeclaredParameter } from "./sources.ts";
+import type { DeclaredParameter, Sources } from "./sources.ts";
 import { type Hints, inventedPeople, noHints, valuesOfShape } from "./values.ts";
 
 export interface Parameter extends DeclaredParameter {
@@ -45,6 +47,13 @@ export function valuesOfParameter({ name, shape, schema }: Parameter, hints: Hin
     if (repaired !== undefined) byBytes.set(bytesKey(bytesOf([repaired.value], "an argument")), repaired.value);
   }
   return [...byBytes.values()];
+}
+
+/** The arguments of one call of a message, with undefined where no value is known. */
+export function exampleArguments(sources: Sources, type: ServiceClass, method: string): unknown[] {
+  const declared = sources.parameters(type.name, method) ?? [];
+  const withSchemas = entryOf(type, method)?.args?.map((schema, at) => parameterWithSchema(schema, declared[at], []));
+  return (withSchemas ?? declared).map((parameter) => valuesOfParameter(parameter, noHints)[0]);
 }
 
 /** Two users who differ only in their names, and a third if users can differ in more, such as in a role. */

@@ -4,10 +4,13 @@ import { Declarations } from "../../compile/text/declarations.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
+import { nearestJson } from "../../node/http/http-errors.ts";
 import { httpMessagesOf } from "../../node/http/known-messages.ts";
 import { nodeInternals } from "../../node/node.ts";
-import { ExampleArguments } from "../../compile/text/example-arguments.ts";
+import { exampleArguments } from "../../check/generate/parameters.ts";
+import { Sources } from "../../check/generate/sources.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { postCommand } from "../../system/shell.ts";
 
@@ -32,7 +35,7 @@ export function describeForDev(node: MaceNode<object>, file: string): Ready {
     ...Object.entries(declarations.initialisersOf(constructor.name)).map(([key, code]) => [`${name}.${key}`, code]),
   ]);
   return {
-    calls: exampleCalls(services, app, declarations, `localhost:${node.address.http!.port}`),
+    calls: exampleCalls(services, app, new Sources(file), `localhost:${node.address.http!.port}`),
     initialisers: Object.fromEntries(initialisers),
   };
 }
@@ -44,25 +47,26 @@ export function describeForDev(node: MaceNode<object>, file: string): Ready {
 function exampleCalls(
   services: ReadonlyMap<string, object>,
   app: AppDefinition,
-  declarations: Declarations,
+  sources: Sources,
   origin: string,
 ): string[] {
-  const examples = new ExampleArguments(declarations);
   const { exactPaths = true, basePath = "" } = app.httpOptions ?? {};
   const base = exactPaths ? origin + basePath : origin;
-  const call = (service: string, className: string, method: string): string => {
-    const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");
+  const call = (service: string, type: ServiceClass, method: string): string => {
+    const args = exampleArguments(sources, type, method)
+      .map((value) => JSON.stringify(nearestJson(value)))
+      .join(", ");
     return postCommand(`[${args}]`, `${base}/${service}/${method}`);
   };
   const ofNames = [...services].flatMap(([name, service]) => {
     const type = classOfService(service);
-    return httpMessagesOf(type).map(([method]) => call(name, type.name, method));
+    return httpMessagesOf(type).map(([method]) => call(name, type, method));
   });
   const ofKinds = [...app.kinds.all.values()].flatMap(({ path, type }) => {
     const example = path.replace(/:([^/]+)/g, (_, param: string) => param.replaceAll("$", "_").toUpperCase());
     // Messages that create the key come first, so that the lines work in their order.
     const messages = httpMessagesOf(type).sort(([, a], [, b]) => Number(b.creates ?? 0) - Number(a.creates ?? 0));
-    return messages.map(([method]) => call(example, type.name, method));
+    return messages.map(([method]) => call(example, type, method));
   });
   return [...ofNames, ...ofKinds];
 }

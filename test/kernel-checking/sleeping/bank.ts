@@ -148,7 +148,7 @@ class Bank extends Service {
     this.collected.push(receipt);
   }
 
-  dissolve(): void {
+  dissolve(_order?: unknown): void {
     this.turn.erase();
   }
 
