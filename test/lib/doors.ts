@@ -538,6 +538,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "lazy-http",
     "line-ends",
     "listing",
+    "load-env",
     "local-client",
     "mace-node",
     "machines-table",

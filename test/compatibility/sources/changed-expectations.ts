@@ -55,11 +55,6 @@ export const removedSubjects: readonly {
     },
   },
   {
-    step: "4. options and spellings",
-    why: "each part has its own `spacingMs`, whereas the parts share a rate",
-    at: { "0.9.0": inFile("effects/rates-in-parts", 132) },
-  },
-  {
     step: "5. builds",
     why: "a module with a callback that cannot be stored was compiled, with a warning",
     cut: { "0.9.0": inFile("cli/compile", "87-112") },
@@ -70,9 +65,24 @@ export const removedSubjects: readonly {
     at: { "0.9.0": inFile("cli/archive", 53) },
   },
   {
+    step: "9. schedules",
+    why: "`every` in `restarted()` added a timer at each start",
+    at: { "0.9.0": inFile("examples/mistakes", "till/second-timer.ts: one report a day") },
+  },
+  {
+    step: "11. ranges",
+    why: "the model has bounds of two types, and ranges with rows of another type than their bound's",
+    cut: { "0.9.0": ["test/lists/model.test.ts"] },
+  },
+  {
     step: "12. errors",
     why: "a turn could change a variable of a module, with a warning",
     cut: { "0.9.0": ["test/cli/module-state.test.ts"] },
+  },
+  {
+    step: "16. dashboards",
+    why: "a mounted dashboard warned that the tokens of the environment did not protect it",
+    at: { "0.9.0": inFile("node/token-variables", 71) },
   },
 ];
 
@@ -97,4 +107,10 @@ export const unpromisedExpectations: readonly {
   about: "wording" | "files of the node" | "generated code" | "the absence of a later feature";
   why: string;
   at: Places;
-}[] = [];
+}[] = [
+  {
+    about: "wording",
+    why: "the remedy for a process without Temporal names no version of Node",
+    at: { "0.9.0": inFile("temporal/nodes", 72) },
+  },
+];

@@ -12,10 +12,15 @@ export type Step =
   | "4. options and spellings"
   | "5. builds"
   | "7. output"
-  | "12. errors";
+  | "8. held calls"
+  | "9. schedules"
+  | "11. ranges"
+  | "12. errors"
+  | "13. arguments"
+  | "16. dashboards";
 
 interface Replacement {
-  /** "libraries": the tests run with this tree's version of fast-check. */
+  /** "libraries": the tests run with this tree's versions of fast-check and TypeScript. */
   readonly step: Step | "libraries";
   /** The paths to which it applies. Without it, all modules of examples, projects and tests. */
   readonly in?: RegExp;
@@ -85,6 +90,8 @@ const replacements: readonly Replacement[] = [
   { step: "3. deferReply", from: /\.deferReply\b/g, to: ".event" },
   { step: "3. deferReply", from: /(?<=type )Deferred\b|\bDeferred(?=<)/g, to: "DurableEvent" },
 
+  // Each part had its own `spacingMs`, whereas the parts share a rate.
+  { step: "4. options and spellings", in: /^test\/effects\/rates-in-parts/, from: ', { spacingMs: "1 h" }]', to: "]" },
   { step: "4. options and spellings", from: /spacingMs: ("1 h"|hour)/g, to: "rate: { count: 1, per: $1 }" },
   {
     step: "4. options and spellings",
@@ -96,6 +103,20 @@ const replacements: readonly Replacement[] = [
   { step: "4. options and spellings", from: /--drain-frames/g, to: "--drain-calls" },
   { step: "4. options and spellings", in: /^projects\/product\/server/, from: /^.*"take-back".*$/gm, to: "" },
 
+  { step: "8. held calls", in: /^examples\/helpdesk\//, from: "=> !org.isLeaving", to: '$&, failure: "answer"' },
+  { step: "8. held calls", in: /^test\/testing\/fakes/, from: "a: app({ version: 1", to: '$&, failure: "answer"' },
+
+  { step: "12. errors", in: /\/module-variable\.ts$/, from: "import {", to: 'import { volatile } from "maceken"; $&' },
+  { step: "12. errors", in: /\/module-variable\.ts$/, from: "let issued = 0", to: "let issued = volatile(() => 0)" },
+
+  { step: "13. arguments", in: /^test\/effects\/loops/, from: "how, Infinity)", to: "how, Number.MAX_SAFE_INTEGER)" },
+
+  {
+    step: "libraries",
+    in: /^test\/pack\/types/,
+    from: 'moduleResolution: "node"',
+    to: '$&, ignoreDeprecations: "6.0"',
+  },
   { step: "libraries", in: /^test\/lib\/fast-check/, from: "import fc from", to: "import * as fc from" },
   { step: "libraries", in: /^test\/lib\/fast-check/, from: /export \{ default \}.*/g, to: "export default fc;" },
   { step: "libraries", from: /^ {2}fc\.assert\(/gm, to: "  return fc.assert(" },
