@@ -1,15 +1,32 @@
 /**
  * Decides which values a suspended function keeps although it no longer uses them. A later version of the function may
  * need them, for a log line perhaps (moved-frames.ts). Only small values that are certain to persist are kept, so that
- * no call grows much, or fails because of a value that it does not use.
+ * no call grows much, or fails because of a value that it does not use. For a redo (redo-await.ts), the awaited effect or
+ * message keeps the other *operands* of its expression, where that costs only a few bytes.
  */
 import { refAddress } from "../codec/ref-value.ts";
 import { runningHeap } from "../heap/changes/barrier.ts";
 import { shapeIn } from "../heap/objects/mark.ts";
+import { ownCopy } from "../heap/own-copy.ts";
+import { DurablePromise } from "./durable-promise.ts";
 
 const maxTextLength = 100;
 /** How many values an object may consist of, with itself and those inside it. */
 const maxValues = 20;
+/** About how many bytes the copy of an operand may have. */
+const maxOperandBytes = 48;
+
+/** By the name of a variable: its position among the arguments of the step, or its value. */
+export type Operands = Record<string, number | readonly [value: unknown]>;
+
+/** The reply of the effect or message that the turn has asked for last, and its arguments. */
+let lastReply: { operands?: Operands } | undefined;
+let lastArgs: readonly unknown[] | undefined;
+
+export function noteStep(reply: typeof lastReply, args: typeof lastArgs): void {
+  lastReply = reply;
+  lastArgs = args;
+}
 
 /** The arguments of the message that is being handled. Only its handler refers to them. */
 let messageArgs: readonly unknown[] | undefined = [];
@@ -20,20 +37,43 @@ let messageArgs: readonly unknown[] | undefined = [];
  */
 export function keepUnusedValues(args: readonly unknown[] | undefined): void {
   messageArgs = args;
+  noteStep(undefined, undefined);
 }
 
 /**
  * Returns the value if it is to be kept, and otherwise the frame. The frame is a safe marker, because a program never
  * gets hold of it.
  */
-export function unusedValue(frame: object, value: unknown): unknown {
+export function unusedValue(frame: object, value: unknown, awaited?: unknown, name?: string): unknown {
   if (messageArgs === undefined || value === frame) return frame;
-  if (typeof value === "object" && value !== null && refAddress(value) === undefined) {
-    const heap = shapeIn(value)?.heap;
-    const persists = heap === undefined ? messageArgs.includes(value) : heap === runningHeap();
-    if (!persists) return frame;
+  const isObject = typeof value === "object" && value !== null && refAddress(value) === undefined;
+  const heap = isObject ? shapeIn(value)?.heap : undefined;
+  const persists = !isObject || (heap === undefined ? messageArgs.includes(value) : heap === runningHeap());
+  if (persists && roomAfter(value, maxValues) >= 0) return value;
+  const step = awaited instanceof DurablePromise ? (awaited.source as DurablePromise | null)?.source : awaited;
+  if (name !== undefined && step === lastReply && step !== undefined) keepOperand(name, value, heap === runningHeap());
+  return frame;
+}
+
+function keepOperand(name: string, value: unknown, isInState: boolean): void {
+  const position = isInState ? -1 : lastArgs!.indexOf(value);
+  if (position < 0 && !isInState && bytesOf(value, maxOperandBytes) > maxOperandBytes) return;
+  lastReply!.operands ??= {};
+  lastReply!.operands[name] = position >= 0 ? position : [isInState ? value : ownCopy(value)];
+}
+
+/** Estimates the stored size of plain data, and stops counting above `max`. Anything else is infinitely large. */
+function bytesOf(value: unknown, max: number): number {
+  if (typeof value === "string") return value.length + 1;
+  if (typeof value !== "object" || value === null) return roomAfter(value, 1) < 0 ? Infinity : 3;
+  if (max < 0 || Object.getPrototypeOf(value) !== (Array.isArray(value) ? Array : Object).prototype) return Infinity;
+  let bytes = Array.isArray(value) ? 4 + value.length : 4;
+  for (const key in bytes > max ? {} : value) {
+    const property = Object.getOwnPropertyDescriptor(value, key)!;
+    bytes += "value" in property ? bytesOf(property.value, max - bytes) : Infinity;
+    if (bytes > max) break;
   }
-  return roomAfter(value, maxValues) >= 0 ? value : frame;
+  return bytes;
 }
 
 /**

@@ -49,6 +49,11 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
+  /**
+   * By the number of an `await`: the fields that its expression uses. `~` marks one that is not needed after the await,
+   * and `!` one that no frame has there. Absent in code that an earlier release has compiled.
+   */
+  readonly operands?: Readonly<Record<number, readonly string[]>>;
   /** The awaits whose error a block of the function may end. */
   readonly guarded?: readonly number[];
   /** The fields of `this` that the function reads: anywhere, and in its `catch` and `finally` blocks. */

@@ -1,5 +1,6 @@
 /** The page's HTTP client, which sends commands to the node. */
 import type { DashboardRequest } from "../node/operators/dashboard-data.ts";
+import type { RedoChoice } from "../node/operators/redo-command.ts";
 import type { WorkFilter } from "../observe/state/work-filter.ts";
 import { tokenAt } from "./tokens.ts";
 
@@ -29,6 +30,7 @@ export type Command =
   | { readonly command: "path check"; readonly path: string }
   | { readonly command: "backlog" }
   | { readonly command: "frames cancel"; readonly id: number | string }
+  | ({ readonly command: "calls redo" } & RedoChoice)
   | { readonly command: "peers forget"; readonly peer: string };
 
 export type Question = DashboardRequest | Command;

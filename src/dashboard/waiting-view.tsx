@@ -17,6 +17,7 @@ import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 import { formatPause, resumeCommand } from "../observe/format/pauses.ts";
 import { type FilteredView, FilterForm, filterInAddress } from "./filter-form.tsx";
+import { RedoButton } from "./redo-button.tsx";
 import { KeyLink } from "./data-view.tsx";
 
 const everyMs = 5_000;
@@ -71,7 +72,11 @@ function PauseButtons({
 }
 
 const dropTexts = {
-  effects: { noun: "Effect", warning: "The call that waits for it gets an error. It may have happened all the same." },
+  effects: {
+    noun: "Effect",
+    warning:
+      "The call that waits for it gets an error, and is held unless it catches that. It may have happened all the same.",
+  },
   dead: {
     noun: "Letter",
     warning: "The message is deleted and will never run. A caller that waits for it gets an error.",
@@ -278,6 +283,9 @@ function SuspendedCalls({ query }: ViewAddress) {
                       "The await throws MK_CANCELLED, so catch and finally blocks run, and the caller gets an error.",
                   }}
                 />
+                {waitsFor.some((text) => /^(?:reply of|an operator)/.test(text)) && (
+                  <RedoButton id={id} about={`call ${id}, ${shownWithKeys(what)}`} done={again} />
+                )}
               </td>
             </tr>
           ))}

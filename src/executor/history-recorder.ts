@@ -3,8 +3,6 @@
  * (turn/history/) into the write buffer before the commit, so that an entry is in its turn's record.
  */
 import { DurablePromise, pending } from "../async/durable-promise.ts";
-import { describeFrame, isFrame } from "../async/suspended-calls.ts";
-import { waitersAbove } from "../async/wanted-outcomes.ts";
 import { MaceKenError } from "../base/error.ts";
 import { type Outcome, Rejection } from "../base/rejection.ts";
 import { splitHandler } from "../base/service-key.ts";
@@ -35,7 +33,6 @@ import type { Sleepers } from "../turn/sorted/sleepers.ts";
 import { historyOutlineOf } from "../turn/state/code-outline.ts";
 import { erasureOf } from "../turn/state/erasures.ts";
 import { type EffectState, type NodeState, ReplyState, TimerState } from "../turn/state/node-state.ts";
-import { callsAbove } from "../turn/state/suspended-call.ts";
 import { Deadline, TimedPromise } from "../turn/state/timed-promises.ts";
 import type { Batch } from "../turn/state/yielded-values.ts";
 import { keyOfWork, receiverOfInput } from "../turn/work/key-of-work.ts";
@@ -242,12 +239,7 @@ export class HistoryRecorder {
     const effect = input.kind === "effect" ? state.effects.get(input.key) : undefined;
     if (effect !== undefined) draft.noteEffect(key, effect);
     const promise = replies.promiseSettledBy(input);
-    if (promise === undefined) return;
-    for (const waiter of waitersAbove(promise))
-      for (const [name, value] of Object.entries(isFrame(waiter) ? describeFrame(waiter).locals : {}))
-        key.secrets.copyValue(key.member(name), value);
-    if ((state.suspended?.size ?? 0) === 0) return;
-    for (const { what, args } of callsAbove(promise)) key.continues(splitHandler(what).method, args);
+    if (promise !== undefined) key.learnFromWaiters(promise, (state.suspended?.size ?? 0) > 0);
   }
 
   #noteOutcome(draft: HistoryDraft, key: KeyDraft, input: TurnInput, outcome: Outcome<unknown>): void {

@@ -39,7 +39,7 @@ export type StateOperation =
   | { readonly kind: "retryDeadLetter"; readonly id: number }
   | { readonly kind: "dropDeadLetter"; readonly id: number }
   /** `key` is the key that the node has given to an effect that is under way. With its `id`, the effect is also found if it sleeps. To hurry it is to end its backoff. */
-  | { readonly kind: "dropEffect" | "hurryEffect"; readonly key: string; readonly id?: number }
+  | ({ readonly kind: "dropEffect" | "hurryEffect" } & MeantEffect)
   /** With `owner`, it is only about the effects of that owner, and an empty `name` stands for all of them. */
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string; readonly owner?: string | undefined }
   | { readonly kind: "rebuildList"; readonly id: string }
@@ -96,6 +96,7 @@ function keyOf({ state, keyIndexes }: OperatedState, work: Work | undefined): st
 }
 
 function keyOfEffect(node: OperatedState, meant: MeantEffect): string | undefined {
+  if (meant.letter !== undefined) return keyOf(node, findLetter(node.state, node.sleepers.store, meant.letter));
   return findAsleep(node, node.sleepers, meant)?.name ?? keyOf(node, node.state.effects.get(meant.key));
 }
 
@@ -106,7 +107,7 @@ function findCall(
   return find === undefined ? findWaitingCall(state, id) : find();
 }
 
-function keyOfCall(state: NodeState, found: WaitingCall | undefined): string | undefined {
+export function keyOfCall(state: NodeState, found: WaitingCall | undefined): string | undefined {
   const service = found && serviceOfCall(state, found.promise);
   return service && lastNameOf(service);
 }
@@ -232,6 +233,8 @@ export function retryDeadLetter(turn: ActiveTurn, sleepers: Sleepers, id: number
 interface MeantEffect {
   readonly key: string;
   readonly id?: number;
+  /** The dead letter of the call that the effect's failure has held. */
+  readonly letter?: number | undefined;
 }
 
 function findAsleep(
@@ -244,8 +247,11 @@ function findAsleep(
 
 /** An effect that sleeps leaves its queue now. A later turn wakes its key, and tells whoever waits for it. */
 function drop(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
+  const { key, letter } = meant;
+  const held = letter === undefined ? undefined : findLetter(turn.state, sleepers.store, letter);
+  if (held?.input.kind === "asleep") return sendUpkeep(turn, "dropEffect", [held.key, key, letter]);
   const found = findAsleep(turn, sleepers, meant);
-  if (found === undefined) return dropEffect(turn, meant.key);
+  if (found === undefined) return dropEffect(turn, key, letter);
   sleepers.store.delete(found.entry);
   sleepers.store.delete(effectEntryKey(found.call));
   sendUpkeep(turn, "dropEffect", [found.name, found.key]);

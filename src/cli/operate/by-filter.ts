@@ -65,6 +65,10 @@ export interface CancelTarget extends Numbered<EntryId> {
   readonly idInKey?: string | undefined;
 }
 
+export function idsOfCall({ id, idInKey }: CancelTarget): EntryId[] {
+  return typeof id === "number" && idInKey !== undefined ? [id, idInKey] : [id];
+}
+
 export interface CancelResult {
   readonly cancelled: readonly CancelTarget[];
   readonly ended: readonly CancelTarget[];
@@ -81,7 +85,7 @@ export async function cancelAll<Id extends EntryId>(
   node: AskedNode,
   targets: readonly CancelTarget[],
   idsOf: (target: CancelTarget) => readonly Id[],
-  send: (order: SendOrder, ids: readonly Id[]) => Promise<CancelAnswer>,
+  send: (order: SendOrder, ids: readonly Id[], targets: readonly CancelTarget[]) => Promise<CancelAnswer>,
 ): Promise<CancelResult> {
   const cancelled: CancelTarget[] = [];
   const ended: CancelTarget[] = [];
@@ -95,7 +99,11 @@ export async function cancelAll<Id extends EntryId>(
         batch.push(queue[at + batch.length]!.ids[0]!);
         length += JSON.stringify(batch.at(-1)).length + 1;
       }
-      const answer = await send(order, batch);
+      const answer = await send(
+        order,
+        batch,
+        queue.slice(at, at + batch.length).map(({ target }) => target),
+      );
       for (const message of answer.leftRunning ?? []) leftRunning.add(message);
       for (const isCancelled of answer.results) {
         const { target, ids } = queue[at]!;

@@ -1,5 +1,5 @@
 /**
- * `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls, which
+ * `maceken calls`: lists, cancels or redoes calls that are suspended in async functions. `ls` also shows deferred calls, which
  * have not begun because a guard or an exclusive group holds them back.
  */
 import type { EntryId, InPart } from "../../node/operators/listing.ts";
@@ -13,6 +13,7 @@ import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
+import { redo } from "./calls-redo.ts";
 import { Spool } from "./spool.ts";
 import { type CancelAnswer, noSuchCall } from "../../node/operators/cancel-commands.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
@@ -22,6 +23,7 @@ import {
   countText,
   filterOf,
   filterOptions,
+  idsOfCall,
   idsText,
   noteDryRun,
   printCancelled,
@@ -29,7 +31,7 @@ import {
 
 export const command: CommandSpec = {
   name: "calls",
-  summary: "list or cancel calls that are suspended at an await",
+  summary: "list, cancel or redo calls that are suspended at an await",
   description: [
     "`ls` also shows deferred calls, which wait behind a guard or an exclusive group. With --json, it shows",
     "them only if you add --deferred.",
@@ -38,12 +40,16 @@ export const command: CommandSpec = {
     "not running, this happens when it starts. It takes IDs or filters, and goes on past calls that have ended",
     "(`ended` in JSON). If such a call was named by its ID, the exit code is 2.",
     "A message that such a call waited for goes on, and `cancel` names it (`leftRunning` in JSON).",
+    "`redo` evaluates the awaited expression again with the deployed code, and replaces the effect or the refused message that",
+    "the call waits for. It takes IDs or filters, and needs a running node. --dry-run shows the old and the new arguments.",
+    "Equal arguments keep the idempotency key. A running try ends first. The exit code is 2 if a call is refused: its step may",
+    "have run (see --force), it has not kept a variable, or its expression changes state or sends more than the step.",
     "The method of a call is its handler, or the method that was started with `void`.",
     "--older-than never takes deferred calls, or waits that began under a release before 0.8.0: they have no age.",
-    "A call of a sleeping key has an ID such as orders/17@k3x9ab, which stays valid when the key wakes. Only `cancel` wakes the key.",
+    "A call of a sleeping key has an ID such as orders/17@k3x9ab, which stays valid when the key wakes. `ls` does not wake the key.",
   ].join("\n"),
   arguments: [
-    { name: "ACTION", choices: ["ls", "cancel"], help: "ls or cancel" },
+    { name: "ACTION", choices: ["ls", "cancel", "redo"], help: "ls, cancel or redo" },
     { name: "DIR", help: "the data directory" },
     {
       name: "ID",
@@ -62,6 +68,7 @@ export const command: CommandSpec = {
       help: "only calls with a present wait at least this old, such as 90s or 30d",
     },
     ...filterOptions,
+    force: { type: "boolean", help: "with redo: also replace a step that may have run" },
     deferred: { type: "boolean", help: "list only the deferred calls" },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -73,13 +80,25 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const ids = node.ids<EntryId>(command, input.lists["ID"]!, 1, (id) => id.includes(callIdSeparator));
   const isJson = input.flags["json"] === true;
   const filter = filterOf(command, input);
-  const isCancel = input.arguments["ACTION"] === "cancel";
-  if (isCancel) {
+  const action = input.arguments["ACTION"];
+  const isCancel = action === "cancel";
+  const dryRun = input.flags["dry-run"] || undefined;
+  const force = input.flags["force"] || undefined;
+  if (force && action !== "redo") throw usage(command, "--force belongs to `calls redo`");
+  if (action !== "ls") {
     if (input.flags["deferred"] === true)
-      throw usage(command, "a deferred call has not begun, and cannot be cancelled");
+      throw usage(command, `a deferred call has not begun, and cannot be ${isCancel ? "cancelled" : "redone"}`);
     if (ids.all.length === 0 && filter === undefined)
-      throw usage(command, "calls cancel needs the ID of a call, or --older-than, --service or --method");
-    if (input.flags["dry-run"] !== true) return cancel(node, ids, filter, isJson);
+      throw usage(command, `calls ${action} needs the ID of a call, or --older-than, --service or --method`);
+    if (!isCancel || !dryRun) {
+      const targets = filter === undefined ? ids.all : await matchingCalls(node, filter);
+      if (targets.length === 0) await node.warnOfPath(filter?.service);
+      const ended = await (isCancel
+        ? cancel(node, targets, filter, isJson)
+        : redo(node, targets, { filter, dryRun, force }, isJson));
+      if (filter === undefined && ended.length > 0) throw noSuchCall(ended.map(idText).join(", "));
+      return;
+    }
   }
   const { app } = input.values;
   if (input.flags["deferred"] === true) {
@@ -104,27 +123,22 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
 
 async function cancel(
   node: AskedNode,
-  ids: ChosenIds<EntryId>,
+  targets: readonly CancelTarget[],
   filter: WorkFilter | undefined,
   isJson: boolean,
-): Promise<void> {
-  const targets = filter === undefined ? ids.all : await matchingCalls(node, filter);
-  if (targets.length === 0) await node.warnOfPath(filter?.service);
-  const result = await cancelAll(
-    node,
-    targets,
-    ({ id, idInKey }) => (typeof id === "number" && idInKey !== undefined ? [id, idInKey] : [id]),
-    (order, batch) => order<CancelAnswer>({ command: "calls cancel", ids: batch, filter }),
+): Promise<readonly CancelTarget[]> {
+  const result = await cancelAll(node, targets, idsOfCall, (order, batch) =>
+    order<CancelAnswer>({ command: "calls cancel", ids: batch, filter }),
   );
   const { cancelled, ended, running } = result;
   const what = filter === undefined ? idsText(cancelled) : countText(cancelled.length, "call");
   if (filter !== undefined || cancelled.length > 0)
     await printCancelled(node, result, `cancelled ${what}${running ? "" : "; they end when the node starts"}`, isJson);
-  if (filter === undefined && ended.length > 0) throw noSuchCall(ended.map(idText).join(", "));
+  return ended;
 }
 
 /**
- * A call whose key wakes or falls asleep during the listing comes with both sorts of ID, and must be cancelled once.
+ * A call whose key wakes or falls asleep during the listing comes with both sorts of ID, and must be taken once.
  */
 async function matchingCalls(node: AskedNode, filter: WorkFilter): Promise<CancelTarget[]> {
   const calls: CancelTarget[] = [];

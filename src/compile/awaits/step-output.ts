@@ -12,7 +12,7 @@ import { type Node, shortText, type TextRange } from "../text/ast.ts";
 import { runtime } from "./async-names.ts";
 import type { ResumePoint } from "./function-flow.ts";
 import { Flow, type WaitFacts } from "./live-slots.ts";
-import { type Instruction, type Label, labelsOf, type Piece, type Slot, type Temporary } from "./step-text.ts";
+import { type Instruction, type Label, labelsOf, type Piece, type Slot, slotsOf, type Temporary } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
 /** Generated text, a range of the source, or a name that stands for an offset in the source. */
@@ -57,6 +57,7 @@ class StepPrinter {
   readonly #formerSites = new Map<string, AwaitSite>();
   readonly #calls: AwaitCall[] = [];
   readonly #resumePoints: ResumePoint[] = [];
+  readonly #operands: Record<number, readonly string[]> = {};
   #usesLoop = false;
   #usesHandlers = false;
 
@@ -105,6 +106,7 @@ class StepPrinter {
     const guarded = [...this.#facts.keys()].flatMap(({ isGuarded, to }) => (isGuarded ? this.#numbers.get(to!)! : []));
     return {
       calls: this.#calls,
+      operands: this.#operands,
       ...(guarded.length === 0 ? {} : { guarded }),
       ...(this.#formerSites.size === 0 ? {} : { former: [...this.#formerSites.values()] }),
       ...(temporaries.length === 0 ? {} : { temporaries: Object.fromEntries(temporaries) }),
@@ -212,6 +214,7 @@ class StepPrinter {
     const { kind, text, to } = instruction;
     const { names } = this.#writer.unit;
     const bound = this.#boundBy(text);
+    if (instruction.awaits?.type === "AwaitExpression") this.#out.push(`\ncase -${this.#numbers.get(to!)!}:`);
     if (bound.size > 0) this.#out.push(`{const ${[...bound].map(([slot, name]) => `${name}=${slot.name}`).join(",")};`);
     const printed = this.#text(text, bound);
     if (labelsOf(text).length > 0) this.#usesLoop = true;
@@ -228,9 +231,12 @@ class StepPrinter {
     const number = this.#numbers.get(instruction.to!)!;
     const kept = [...live].filter((slot) => slot.remake === undefined);
     if (!instruction.isClosing) this.#describe(number, instruction.awaits!, kept, unused);
+    const operands = instruction.awaits!.type === "AwaitExpression" ? this.#endRedo(instruction, number) : [];
+    const keep = (slot: Slot): string =>
+      `${runtime}.k(${names.frame},${slot.name}${operands.includes(slot) ? `,${names.result},"${slot.name}"` : ""})`;
     const saved = [
       ...kept.filter((slot) => !slot.isCaptured).map(({ name }) => `${names.frame}.${name}=${name};`),
-      ...unused.map(({ name }) => `${names.frame}.${name}=${runtime}.k(${names.frame},${name});`),
+      ...unused.map((slot) => `${names.frame}.${slot.name}=${keep(slot)};`),
     ];
     const cleared = stale.filter((slot) => this.#fields.includes(slot)).map(({ name }) => `${names.frame}.${name}=`);
     this.#out.push(
@@ -249,6 +255,23 @@ class StepPrinter {
     }
     // Throw only now, because the handler may call the functions of this iteration, which were created above.
     this.#out.push(`if(${names.failed})throw ${names.value};`);
+  }
+
+  /** A step that was entered at the negative number of an await ends here (async/redo-await.ts). Returns the slots that the expression uses. */
+  #endRedo(instruction: Instruction, number: number): Slot[] {
+    const { names } = this.#writer.unit;
+    const { live, unused } = this.#facts.get(instruction)!;
+    const used = new Set(
+      instruction.text.flatMap((piece) => (typeof piece === "object" && "slot" in piece ? piece.slot : [])),
+    );
+    // The loop also visits the slots that it adds.
+    for (const { remake = [] } of used) for (const slot of slotsOf(remake)) used.add(slot);
+    const operands = [...used].filter((slot) => slot.remake === undefined || slot.isPerIteration);
+    const markOf = (slot: Slot): string => (unused.includes(slot) ? "~" : live.has(slot) && !slot.remake ? "" : "!");
+    const hasInnerAwait = instruction.text.includes(names.value);
+    this.#operands[number] = hasInnerAwait ? [`!${names.value}`] : operands.map((slot) => markOf(slot) + slot.name);
+    this.#out.push(`if(${names.next}<0)return[${[names.result, ...operands.map(({ name }) => name)].join(",")}];`);
+    return operands;
   }
 
   /**

@@ -674,6 +674,14 @@ export class EffectQueues implements QueuedEffectsView {
     this.#hasChanged = true;
   }
 
+  /** Whether a try of the effect is under way or has an outcome that waits for its turn, and whether any may have done work. */
+  triesOf(effect: EffectState): { isBusy: boolean; mayHaveRun: boolean } {
+    const run = this.#runs.get(effect.key);
+    const isBusy = run?.isBusy === true && run.phase !== "resting";
+    const hasTried = isBusy || run?.mayHaveWorked === true;
+    return { isBusy, mayHaveRun: hasTried || mayHaveRunBefore(this.#kernel.state, effect, this.#found.lastId) };
+  }
+
   get hasGrantedRates(): boolean {
     return this.rates !== undefined;
   }

@@ -50,7 +50,7 @@ export function runUpkeep(
   } else if (method === "upgradeKey") upgradeKey(turn, indexes, args[0] as string);
   else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, indexes, ...(args as [string, string]));
-  else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string]));
+  else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string, number?]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter, Retrier?]));
   else if (method === "dropLetter") dropLetterOfKey(turn, ...(args as [string, number]));
   else if (method === "losePeer") failNextCalls(turn, { replies, sleepers: indexes.sleepers }, args as PeerLoss);

@@ -95,13 +95,14 @@ export interface WorkIndex {
  */
 export function withWorkOf(state: NodeState, name: string, index: WorkIndex | undefined): NodeState {
   if (index?.isLive !== true) return state;
-  const { timers, calls, suspended, dead } = index.work;
+  const { timers, calls, suspended, dead, effects } = index.work;
   return {
     ...state,
     timers: new Map(timers.of(name)),
     calls: new Map(calls.of(name)),
     suspended: new Set(suspended.of(name).map(([call]) => call)),
     dead: new Map(dead.of(name)),
+    effects: new Map(effects.of(name)),
   };
 }
 
@@ -115,9 +116,9 @@ export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined):
   turn.work.cancel(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
 }
 
-export function dropEffectOfKey(turn: ActiveTurn, name: string, key: string): void {
+export function dropEffectOfKey(turn: ActiveTurn, name: string, key: string, letter?: number): void {
   turn.keys!.requireAwake(turn, name);
-  dropEffect(turn, key);
+  dropEffect(turn, key, letter);
 }
 
 export function cancelCallOfKey(turn: ActiveTurn, index: WorkIndex | undefined, name: string, token: string): void {

@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { callIdSeparator, findCallById } from "../../observe/state/key-reports.ts";
+import { type CallOfKey, callIdSeparator, findCallById } from "../../observe/state/key-reports.ts";
 import { presentWaits } from "../../observe/state/waits.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
 import { keyToWake } from "../../turn/running/upkeep-messages.ts";
@@ -20,16 +20,16 @@ import { inBatches, inSlices } from "../process/slices.ts";
 import type { NodeWriter } from "./command-row.ts";
 import type { EntryId } from "./listing.ts";
 
-export interface CancelAnswer {
+export interface CancelAnswer<Result = boolean> {
   /** For each of the first IDs of the request: whether it was cancelled, and had not ended before. */
-  readonly results: readonly boolean[];
+  readonly results: readonly Result[];
   /** The messages that the cancelled calls waited for, such as `billing/till.charge`. Absent for timers. */
   readonly leftRunning?: readonly string[];
 }
 
-const answerAfterMs = 2_000;
+export const answerAfterMs = 2_000;
 const batches = { goalMs: 100, maxCount: 128 };
-const pollMs = 5;
+export const pollMs = 5;
 
 /** A call that no longer matches the filter has gone on since it was listed, and is left alone. */
 export async function cancelCalls(
@@ -37,33 +37,47 @@ export async function cancelCalls(
   ids: readonly EntryId[],
   filter?: WorkFilter,
 ): Promise<CancelAnswer> {
-  const { kernel, operate } = node;
-  const { state } = kernel;
-  const matcher = new WorkMatcher(kernel, filter);
-  const awake = await findAwakeCalls(state, new Set(ids.filter((id) => typeof id === "number")));
   const leftRunning = new Set<string>();
-  const answer = await cancelEach(node, ids, async (id) => {
-    if (typeof id === "string") {
-      const found = findCallById(kernel.keys, id);
-      if (found === undefined || !matcher.matchesCall(found.waiting, found.key.state)) return false;
-      addMessagesOf(found.waiting, found.key.state, leftRunning);
-      await operate({ kind: "cancelCallOfKey", name: found.key.name, token: found.token });
+  const answer = await forEachCall(node, ids, filter, async (call, id) => {
+    if ("key" in call) {
+      addMessagesOf(call.waiting, call.key.state, leftRunning);
+      await node.operate({ kind: "cancelCallOfKey", name: call.key.name, token: call.token });
       return true;
     }
-    const waiting = awake.get(id);
-    if (waiting === undefined) return false;
     let isFound = false;
     const find = (): WaitingCall | undefined => {
-      const isMeant = stillWaits(state, waiting) && matcher.matchesCall(waiting, state);
+      const waiting = call.find();
       // The turn runs again if the call's clean-up fails.
-      isFound ||= isMeant;
-      if (isMeant) addMessagesOf(waiting, state, leftRunning);
-      return isMeant ? waiting : undefined;
+      isFound ||= waiting !== undefined;
+      if (waiting !== undefined) addMessagesOf(waiting, node.kernel.state, leftRunning);
+      return waiting;
     };
-    await operate({ kind: "cancelCall", id, find });
+    await node.operate({ kind: "cancelCall", id: id as number, find });
     return isFound;
   });
   return { ...answer, leftRunning: [...leftRunning] };
+}
+
+/** The result is false for a call that has ended. An awake call may yet go on, so the turn that acts on it has to `find` it. */
+export async function forEachCall<Result>(
+  node: NodeWriter,
+  ids: readonly EntryId[],
+  filter: WorkFilter | undefined,
+  act: (call: CallOfKey | { find(): WaitingCall | undefined }, id: EntryId) => Promise<Result>,
+): Promise<CancelAnswer<Result | false>> {
+  const { state, keys } = node.kernel;
+  const matcher = new WorkMatcher(node.kernel, filter);
+  const awake = await findAwakeCalls(state, new Set(ids.filter((id) => typeof id === "number")));
+  return cancelEach(node, ids, async (id) => {
+    if (typeof id === "string") {
+      const found = findCallById(keys, id);
+      return found !== undefined && matcher.matchesCall(found.waiting, found.key.state) && act(found, id);
+    }
+    const waiting = awake.get(id);
+    const find = (): WaitingCall | undefined =>
+      stillWaits(state, waiting!) && matcher.matchesCall(waiting!, state) ? waiting : undefined;
+    return waiting !== undefined && act({ find }, id);
+  });
 }
 
 /** A message that was refused is not under way, and is not sent again after the cancellation. */
@@ -112,12 +126,12 @@ export function cancelTimers(node: NodeWriter, ids: readonly string[]): Promise<
   });
 }
 
-async function cancelEach<Id>(
+async function cancelEach<Id, Result>(
   { kernel, isStopped }: NodeWriter,
   ids: readonly Id[],
-  cancel: (id: Id) => Promise<boolean>,
-): Promise<CancelAnswer> {
-  const results: boolean[] = [];
+  cancel: (id: Id) => Promise<Result>,
+): Promise<CancelAnswer<Result>> {
+  const results: Result[] = [];
   const endMs = performance.now() + answerAfterMs;
   await inBatches(ids, batches, async (batch) => {
     const firstId = kernel.lastId + 1;

@@ -53,6 +53,7 @@ import { cancelCalls, cancelTimers, noSuchCall } from "./cancel-commands.ts";
 import { filterBy, type InPart, listing, sleeperArguments } from "./listing.ts";
 import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
 import { mergeStatus, statusOf } from "./node-status.ts";
+import { redoCalls } from "./redo-command.ts";
 import { sortedCommands } from "./sorted-commands.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
@@ -205,6 +206,17 @@ export const commandTable = {
   "calls cancel": writes({
     arguments: { ids: listOf(callId), filter: callFilter },
     answer: (node, { ids, filter }) => cancelCalls(node, ids, filter),
+  }),
+
+  "calls redo": writes({
+    arguments: {
+      ids: listOf(callId),
+      filter: callFilter,
+      token: optional(text),
+      dryRun: optional(exactly(true)),
+      force: optional(exactly(true)),
+    },
+    answer: (node, choice) => redoCalls(node, choice),
   }),
 
   "dead ls": listing({

@@ -13,7 +13,7 @@ import { storedKinds } from "../../keys/view/key-view.ts";
 import type { NodeReader, NodeWriter } from "./command-row.ts";
 import { inBatches } from "../process/slices.ts";
 import { anyEffectName } from "../../executor/operator-turns.ts";
-import { canRetry } from "../../turn/work/letter-view.ts";
+import { canRetry, isHeldLetter } from "../../turn/work/letter-view.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { ChosenServices, UnreadEffect } from "../../keys/view/key-view.ts";
@@ -116,9 +116,10 @@ export async function operateOnEffects(
   }
   const isUnderWay = ({ effect, letter }: ChosenEffect): boolean =>
     isRetry && letter === undefined && effects.progressOf(effect.key, effect.call)?.nextTryAt === undefined;
+  const holdsCall = (letter: number): boolean => state.dead.has(letter) && isHeldLetter(state.dead.get(letter)!);
   const operateOn = ({ effect, letter }: ChosenEffect): Promise<void> =>
-    letter === undefined
-      ? operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key: effect.key, id: effect.call })
+    letter === undefined || (!isRetry && holdsCall(letter))
+      ? operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key: effect.key, id: effect.call, letter })
       : operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
   const needsSweep = (): boolean => kernel.sleep?.sweeper.needsSweep(false) === true;
   const todo = chosen.filter((each) => !isUnderWay(each));
@@ -209,6 +210,6 @@ function noSuchEffect(id: number): MaceKenError {
 
 function cannotRetry(id: number): MaceKenError {
   return new MaceKenError("MK_USAGE", `effect ${id} cannot run again: the code that waits for it has changed`, {
-    remedy: "`maceken effects drop` gives it up, and the call that waits for it gets an error.",
+    remedy: "`maceken dead drop` ends the call that waits for it.",
   });
 }

@@ -116,3 +116,17 @@ export function timersOfCallsText(count: number): string {
   const timers = count === 1 ? "1 timer" : `${count} timers`;
   return `Not listed: ${timers} of sleeps and time limits. Those that no call awaits any more end when they are due.`;
 }
+
+export interface RedoneStepText {
+  /** Such as `outside charge("visa", 1900)`. */
+  readonly before: string;
+  readonly after: string;
+  readonly mayHaveRun: boolean;
+  /** Whether the new step is an effect with the idempotency key of the old one. */
+  readonly keepsKey: boolean;
+}
+
+export function formatRedoneStep({ before, after, mayHaveRun, keepsKey }: RedoneStepText): string[] {
+  const key = after.startsWith("outside ") ? `, with ${keepsKey ? "the same" : "another"} idempotency key` : "";
+  return [`old: ${before}, which ${mayHaveRun ? "may have run" : "has not run"}`, `new: ${after}${key}`];
+}

@@ -3,6 +3,9 @@
  * them afterwards. Only *open* keys get rows: the key that the input is for, and the callees of direct calls that write.
  * executor/history-recorder.ts opens the first, and stores the draft.
  */
+import type { DurablePromise } from "../../async/durable-promise.ts";
+import { describeFrame, isFrame } from "../../async/suspended-calls.ts";
+import { waitersAbove } from "../../async/wanted-outcomes.ts";
 import { callsIn } from "../../base/error.ts";
 import { type Outcome, Rejection } from "../../base/rejection.ts";
 import { splitHandler } from "../../base/service-key.ts";
@@ -15,6 +18,7 @@ import {
   type RequestMessage,
 } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
+import { callsAbove } from "../state/suspended-call.ts";
 import { FieldSnapshot } from "./field-snapshot.ts";
 import { type HistoryRow, type HistoryRowType, rowFlag, rowLayouts } from "./history-rows.ts";
 import type { HistoryRules, Subject } from "./history-rules.ts";
@@ -143,6 +147,14 @@ export class KeyDraft {
     const subject = this.member(method);
     this.hidesChanges ||= isHidden(subject);
     this.secrets.copyInput(subject, args);
+  }
+
+  /** Looks for secrets in the variables of the functions that wait for the promise, and in the arguments of their handlers. */
+  learnFromWaiters(promise: DurablePromise, hasHandlers: boolean): void {
+    for (const waiter of waitersAbove(promise))
+      for (const [name, value] of Object.entries(isFrame(waiter) ? describeFrame(waiter).locals : {}))
+        this.secrets.copyValue(this.member(name), value);
+    if (hasHandlers) for (const { what, args } of callsAbove(promise)) this.continues(splitHandler(what).method, args);
   }
 
   /** Adds the changes, and masks the secrets in all rows. Call it once, when the turn's code has run. */

@@ -2,13 +2,15 @@
  * Effects that failed at every try, and of which the program has not learned: nobody waits for them, or the call
  * that does is held (held-calls.ts). They are dead letters. An operator runs them again, with the same key, or drops them.
  */
+import type { DurablePromise } from "../../async/durable-promise.ts";
 import { callsIn, MaceKenError, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { requireRoomForLetter } from "../state/dead-letters.ts";
-import type { EffectState, NodeState } from "../state/node-state.ts";
+import { putLetter, removeLetter, requireRoomForLetter } from "../state/dead-letters.ts";
+import { readLetter } from "../state/letter-inputs.ts";
+import { type EffectState, type NodeState, ReplyState } from "../state/node-state.ts";
 import { triesOf } from "./letter-view.ts";
 import { sendOutcome } from "../current/answers.ts";
 import type { ThrownTry } from "../contract/turn-options.ts";
@@ -70,13 +72,30 @@ export function pauseEffectOf(state: NodeState, owner: string, name: string, isP
   else owners.set(owner, names);
 }
 
-/** In a system turn: the effect ends, and whoever waits for it gets an error. It may have happened. */
-export function dropEffect(turn: ActiveTurn, key: string): void {
+/**
+ * In a system turn: the effect ends, and whoever waits for it gets an error, which holds the call as a failure would. It may
+ * have happened. `letter`: that of a call which the effect's failure has held. That call stays held.
+ */
+export function dropEffect(turn: ActiveTurn, key: string, letter?: number): void {
   const { state, outputs } = turn;
   const effect = state.effects.get(key);
-  if (effect === undefined) return;
+  if (effect === undefined) return letter === undefined ? undefined : dropFromLetter(state, letter);
+  noteDropped(state.calls.get(effect.call)?.promise, effect);
   state.effects.delete(key);
   outputs.abandonedKeys = appended(outputs.abandonedKeys, key);
   const error = new MaceKenError("MK_CANCELLED", `an operator has given up the effect ${effect.name}`);
   sendOutcome(turn, { kind: "local", call: effect.call }, { ok: false, error }, `outside ${effect.name}`);
+}
+
+function dropFromLetter(state: NodeState, id: number): void {
+  const letter = state.dead.get(id);
+  const found = letter && readLetter(letter);
+  if (found?.kind !== "heldCall" || found.input.effect === undefined) return;
+  const { effect, ...input } = found.input;
+  noteDropped(input.promise, effect);
+  putLetter(state, id, Object.assign(removeLetter(state, id)!.copy(), { input }));
+}
+
+function noteDropped(promise: DurablePromise | undefined, effect: EffectState): void {
+  if (promise?.source instanceof ReplyState) touch(promise.source).dropped = effect;
 }

@@ -35,7 +35,7 @@ export function unrunMessageOf({ source }: DurablePromise, error: unknown): Repl
   return hasFailedFinally || namesMessage(error, source.what) ? source : undefined;
 }
 
-function isFinal({ call }: ReplyState): boolean {
+export function isFinal({ call }: ReplyState): boolean {
   return call !== withoutFinalMark(call);
 }
 
@@ -90,13 +90,17 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   return true;
 }
 
-function sendCopy({ state, sends }: ActiveTurn, earlier: ReplyState): ReplyState {
-  const { what, promise } = earlier;
-  const sent = keptMessage(earlier)!;
-  const { service, method } = splitHandler(what);
+export function keptArguments(reply: ReplyState): unknown[] {
+  const sent = keptMessage(reply)!;
   const bytes = new Uint8Array(sent.length);
   putNarrow(bytes, 0, sent);
-  const args = readArguments(new Reader(bytes));
+  return readArguments(new Reader(bytes));
+}
+
+function sendCopy({ state, sends }: ActiveTurn, earlier: ReplyState): ReplyState {
+  const { what, promise } = earlier;
+  const { service, method } = splitHandler(what);
+  const args = keptArguments(earlier);
   // Only a message of `this.turn.send` names no node.
   const reply = service.includes("/")
     ? sends.send(new MethodAddress(service as Address, method), args)

@@ -2,6 +2,7 @@
 import type { Outcome } from "#maceken/base/rejection.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import type { Driver } from "#maceken/driver/driver.js";
+import type { RedoVerdict } from "#maceken/executor/redo-turn.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import type { Consumed, TappedTurn } from "#maceken/sim/machines/kernel-tap.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
@@ -62,7 +63,7 @@ export class DeployedApp {
       runEffect: (process, request) => {
         const id = request.args[0] as string;
         this.#effects.set(request.key, id);
-        ledger.write("performed", id, { app, idempotencyKey: request.key });
+        ledger.write("performed", id, { app, idempotencyKey: request.givenKey ?? request.key });
         runEffect(process, request);
       },
       listener: (machine) => {
@@ -120,8 +121,23 @@ export class DeployedApp {
     this.machine.dieSoon({ power: operations % 2 === 0 ? "some" : undefined, downMs, again: [] }, operations);
   }
 
-  /** The calls that `maceken calls ls` lists. */
   cancellations(): Choice[] {
+    return this.#onCalls((call) => ({ kind: "cancelCallOfKey", ...call }));
+  }
+
+  /** The arguments stay the same, so a redo is another try, which also revives an effect that was dropped. */
+  redos(): Choice[] {
+    const onVerdict = ({ result, steps }: RedoVerdict): void => {
+      if (result === "redone") for (const { after } of steps) this.#ledger.write("redone", after.args[0] as string);
+    };
+    return this.#onCalls((call) => {
+      for (const id of this.#state.dead.keys()) this.#retried.add(id);
+      return { kind: "redoCall", call, force: true, onVerdict };
+    });
+  }
+
+  /** One choice for each call that `maceken calls ls` lists. */
+  #onCalls(operationOf: (call: { name: string; token: string }) => Operation): Choice[] {
     const { keys } = this.machine.kernel!.view;
     // The list is read from the disk, and a planned kill would strike the test instead of the node.
     if (this.#isDying) return [];
@@ -129,7 +145,7 @@ export class DeployedApp {
       (keys.read(name)?.calls() ?? []).map(
         ({ token }) =>
           () =>
-            this.#operate({ kind: "cancelCallOfKey", name, token }),
+            this.#operate(operationOf({ name, token })),
       ),
     );
   }

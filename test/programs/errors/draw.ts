@@ -109,6 +109,7 @@ class Drawer {
         ],
       ],
       [1, () => [{ op: "dropEffect", which }]],
+      [3, () => [{ op: "redo", which }]],
       [1, () => [{ op: "retry" }]],
       [1, () => [{ op: "repair" }]],
       [2, () => [kill]],

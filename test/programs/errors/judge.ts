@@ -319,7 +319,8 @@ export const rules = {
       const wasTooLate =
         order.kind === "effect" && run.every("settled", id).some((entry) => entry.at > order.at && entry.at < at);
       const isRun = ({ what }: Entry) => what === "began" || what === "refused" || what === "performed";
-      return wasTooLate ? [] : run.all.filter((entry) => entry.id === id && entry.at > at && isRun(entry));
+      const isRedone = run.every("redone", id).some((entry) => entry.at > order.at);
+      return wasTooLate || isRedone ? [] : run.all.filter((entry) => entry.id === id && entry.at > at && isRun(entry));
     }),
 } satisfies { [rule: string]: (run: Case) => readonly Entry[] };
 
@@ -348,5 +349,6 @@ export function countsOf(entries: readonly Entry[], program: Program): { [what: 
     "calls held for a compensation": letters.filter(isLostCompensation).length,
     held: letters.filter(({ isHeld }) => isHeld).length,
     dropped: run.every("dropped").length,
+    redone: run.every("redone").length,
   };
 }

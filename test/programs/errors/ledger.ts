@@ -17,7 +17,8 @@ export type What =
   // These are seen in a node: a schema refuses, an effect runs or has its outcome, a turn commits or makes a letter.
   | ("refused" | "performed" | "settled" | "committed" | "lettered" | "restarted")
   // Clients and operators write these. A drop is "ordered" at once, and "dropped" when it is durable.
-  | ("answered" | "ordered" | "dropped");
+  // A step is "redone" in the turn of the redo, which a crash may undo.
+  | ("answered" | "ordered" | "dropped" | "redone");
 
 export type TaskKind =
   "job" | "message" | "timer" | "send" | "helper" | "sync" | "direct" | "effect" | "sleep" | "limit";

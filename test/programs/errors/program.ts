@@ -69,7 +69,7 @@ export type Action =
   | ({ readonly op: "job"; readonly isUnkeyed?: true } & Method)
   | { readonly op: "wait"; readonly ms: number }
   /** "stop" has the program cancel one of its promises, and "cancel" is `maceken calls cancel`. */
-  | { readonly op: "stop" | "cancel" | "dropLetter" | "dropEffect"; readonly which: number }
+  | { readonly op: "stop" | "cancel" | "redo" | "dropLetter" | "dropEffect"; readonly which: number }
   | { readonly op: "kill"; readonly app: AppName; readonly operations: number; readonly downMs: number }
   | { readonly op: "retry" | "repair" };
 

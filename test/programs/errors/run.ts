@@ -140,6 +140,8 @@ class Run {
         return choose((app) => this.#stopsOf(app), event.which);
       case "cancel":
         return choose((app) => app.cancellations(), event.which);
+      case "redo":
+        return choose((app) => app.redos(), event.which);
       case "dropLetter":
         return choose((app) => app.letterDrops(), event.which);
       case "dropEffect":
