@@ -53,7 +53,8 @@ export function timelineSteps({ entries, waiting }: JoinedHistory): TimelineStep
     if (entry.type === "failure") step.failures.push(entry);
     if (entry.type === "result" || entry.type === "answer") step.end = entry;
     if (entry.type === "message" || entry.type === "timer") step.first = { ...entry, at: step.first.at };
-    if (entry.type === "message" || (cause === undefined && entry.type !== "version")) cause = step;
+    if (entry.type === "message" || (cause === undefined && entry.type !== "version" && entry.type !== "restore"))
+      cause = step;
   }
   for (const wait of waiting) {
     const step = steps.findLast((each) => each.end === undefined && each.wait === undefined && began(each.first, wait));

@@ -432,6 +432,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "effects",
     "field-text",
     "format-names",
+    "json-names",
     "history",
     "history-of-call",
     "history-text",

@@ -7,6 +7,7 @@ import { writeSync } from "node:fs";
 import { MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
+import { withKeyPaths } from "../../observe/format/json-names.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
 import { padding, textWidth } from "./text-width.ts";
 
@@ -40,6 +41,11 @@ export function printStyled(text: string): Promise<void> {
 
 export function printJson(value: unknown): Promise<void> {
   return print(`${JSON.stringify(value, null, 2)}\n`);
+}
+
+/** Like `printJson`, for a report that may have the stored names of keys. */
+export function printReport(report: unknown): Promise<void> {
+  return printJson(withKeyPaths(report));
 }
 
 /** It goes to stderr, so that stdout has only what scripts read. */
@@ -92,7 +98,12 @@ function locationOf({ code, cause }: MaceKenError): string {
 
 export function errorAsJson(error: unknown): object {
   if (error instanceof MaceKenError)
-    return { code: error.code, message: error.message, remedy: error.remedy, details: error.details ?? null };
+    return {
+      code: error.code,
+      message: messageText(error),
+      remedy: remedyText(error),
+      details: withKeyPaths(error.details ?? null),
+    };
   return {
     code: null,
     message: error instanceof Error ? `${error.name}: ${error.message}` : String(error),

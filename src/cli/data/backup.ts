@@ -52,7 +52,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     await printJson({
       ...total,
       ...(node.whole && { fits, parts }),
-      ...(erasing.length > 0 && { erasing }),
+      ...(erasing.length > 0 && { erasing: erasing.map(formatName) }),
       ...(mayHaveErased && { mayHaveErased }),
       ...(lost.length > 0 && { lost }),
     });

@@ -4,7 +4,7 @@ import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { formatWaitReasons } from "../../observe/format/wait-reasons.ts";
 import type { BacklogReport } from "../../observe/state/backlog.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson, table } from "../command/output.ts";
+import { print, printReport, table } from "../command/output.ts";
 import { runningField } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 
@@ -29,7 +29,7 @@ export const command: CommandSpec = {
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const limit = input.numbers["limit"];
   const { answer, running } = await node.read("backlog", { limit: limit && Math.ceil(limit) });
-  if (input.flags["json"] === true) await printJson({ ...answer, ...runningField(running) });
+  if (input.flags["json"] === true) await printReport({ ...answer, ...runningField(running) });
   else await print(backlogText(answer));
 }
 

@@ -8,7 +8,7 @@ import { formatNames } from "../../observe/format/format-names.ts";
 import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
-import { print, printJson, printWarning } from "../command/output.ts";
+import { print, printReport, printWarning } from "../command/output.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { runningField, type SendOrder } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, type Numbered } from "./asked-node.ts";
@@ -138,7 +138,7 @@ export async function printCancelled(
     await print(`${text}${endedText(ended.length)}\n`);
     return noteLeftRunning(leftRunning);
   }
-  return printJson({
+  return printReport({
     cancelled: cancelled.map(({ id }) => id),
     ...(node.whole !== undefined && { parts: cancelled.map(({ part }) => part) }),
     ...(ended.length > 0 && { ended: ended.map(idText) }),

@@ -6,7 +6,7 @@ import type { EntryId } from "../../node/operators/listing.ts";
 import type { RedoChoice, RedoReport } from "../../node/operators/redo-command.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { formatRedoneStep } from "../../observe/format/phrase.ts";
-import { print, printJson } from "../command/output.ts";
+import { print, printReport } from "../command/output.ts";
 import type { SendOrder } from "./ask.ts";
 import type { AskedNode } from "./asked-node.ts";
 import { cancelAll, type CancelTarget, countText, endedText, idsOfCall, idsText, noteDryRun } from "./by-filter.ts";
@@ -43,7 +43,7 @@ export async function redo(
   });
   const refused = calls.filter(({ result }) => result === "refused");
   const count = calls.length - refused.length;
-  if (isJson) await printJson({ calls, ended: ended.map((target) => idsText([target])) });
+  if (isJson) await printReport({ calls, ended: ended.map((target) => idsText([target])) });
   else {
     for (const call of calls) {
       const head = `${idsText([call])}  ${call.result}${call.reason === undefined ? "" : `: ${formatNames(call.reason)}`}`;

@@ -8,7 +8,7 @@ import { type DeferredReport, deferredText } from "../../observe/state/deferred.
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson } from "../command/output.ts";
+import { print, printReport } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
@@ -104,7 +104,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   if (input.flags["deferred"] === true) {
     const deferred = await deferredCalls(node, app, filter);
     if (deferred.length === 0) await node.warnOfPath(filter?.service);
-    if (isJson) await printJson(deferred);
+    if (isJson) await printReport(deferred);
     else await print(formatNames(deferred.map(deferredText).join("")) || "no deferred calls\n");
     return;
   }

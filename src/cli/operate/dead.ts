@@ -19,7 +19,7 @@ import { typedSegments } from "../../observe/format/typed-keys.ts";
 import { type SendOrder, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, type Numbered, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson, table } from "../command/output.ts";
+import { print, printReport, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { endedText, filterOf, filterOptions, noteDryRun } from "./by-filter.ts";
 import { CountProgress } from "./long-output.ts";
@@ -140,7 +140,7 @@ async function act(
   const gone = hasIds && missing.size > 0 ? [...missing].join(", ") : undefined;
   if (gone !== undefined && done === 0) throw noSuchLetter(gone);
   if (isJson)
-    await printJson({
+    await printReport({
       action,
       done,
       ...(action === "retry" && { told }),
@@ -188,7 +188,7 @@ async function list(
   const letters = await lettersOf(node, ids, whose);
   if (letters.length === 0) await warnOfPaths(node, whose);
   if (node.whole !== undefined) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
-  if (json) await printJson(letters);
+  if (json) await printReport(letters);
   else if (ids.all.length > 0) await print(letters.map(formatLetter).join("\n"));
   else if (letters.length === 0)
     await print(`no dead letters${ofText(whose.peer ?? whose.owner)}${whose.filter ? " match" : ""}\n`);

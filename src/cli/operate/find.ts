@@ -16,7 +16,7 @@ import { validateWord } from "../../observe/format/word-match.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { dashboardsFileOf, missingAddress, nodesOption, readDashboards } from "../command/dashboards-file.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { print, printJson } from "../command/output.ts";
+import { print, printReport } from "../command/output.ts";
 import { CountProgress } from "./long-output.ts";
 import { merged } from "../../observe/state/merged.ts";
 
@@ -65,7 +65,7 @@ async function run(input: CommandInput): Promise<number> {
   const unlisted = unlistedPeers(asked).map((node) => notSearched(node, null, noAddress));
   const nodes = [...asked, ...unlisted];
   const isComplete = nodes.every(({ status }) => status === "searched");
-  if (input.flags["json"] === true) await printJson({ word, complete: isComplete, nodes });
+  if (input.flags["json"] === true) await printReport({ word, complete: isComplete, nodes });
   else {
     const lines = [...asked, ...mergeUnlisted(unlisted)].flatMap(linesOf);
     await print(`${lines.map(visibleLine).join("\n")}\n`);

@@ -1,7 +1,8 @@
 /** `maceken inspect`: prints the state of a node's services, whether the node is running or not. Changes nothing. */
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
-import { pathOfName } from "../../base/service-key.ts";
+import type { View } from "../../observe/format/view.ts";
+import { formatName, pathOfName } from "../../base/service-key.ts";
 import type { CommandArgs } from "../../node/operators/command-table.ts";
 import type { Inspection } from "../../observe/state/inspect.ts";
 import { printPending } from "../../observe/state/pending.ts";
@@ -13,7 +14,7 @@ import type { NodeAnswer } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
-import { print, printJson } from "../command/output.ts";
+import { print, printReport } from "../command/output.ts";
 import { sleepLines } from "../../observe/format/sleep-lines.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 
@@ -57,7 +58,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     path !== "" && node.parts.length > 1
       ? await askPartOfService(node, args, app)
       : await node.read("inspect", args, { app });
-  if (input.flags["json"] === true) await printJson({ ...answer, running, unknownClasses });
+  if (input.flags["json"] === true)
+    await printReport({ ...answer, view: withServicePaths(answer), running, unknownClasses });
   else await print(textOf(answer));
 }
 
@@ -102,6 +104,12 @@ function ifUnknown(part: number): (error: unknown) => MaceKenError {
 
 function detailsOf({ details }: MaceKenError): { readonly service?: string; readonly near?: string | null } {
   return details ?? {};
+}
+
+/** The fields in the view of a whole node are its services. */
+function withServicePaths({ path, view }: Inspection): View {
+  if (path !== "" || typeof view !== "object" || view?.$ !== "object") return view;
+  return { ...view, fields: (view.fields ?? []).map(([name, service]) => [formatName(name), service]) };
 }
 
 function textOf({ path, view, measured, pending, asleep, sleep }: Inspection): string {

@@ -6,7 +6,7 @@ import { formatName } from "../../base/service-key.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import type { KeyReport } from "../../observe/state/key-pages.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson, table } from "../command/output.ts";
+import { print, printReport, table } from "../command/output.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 import { formatFooter, limitOption, readUpToLimit } from "./paging.ts";
 
@@ -47,7 +47,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   );
   const { entries: keys, next } = listed;
   if (keys.length === 0) await node.warnOfPath(path);
-  if (input.flags["json"] === true) return printJson({ keys, next });
+  if (input.flags["json"] === true) return printReport({ keys, next: next && formatName(next) });
   const rows = keys.map(({ service, path, kind, part, erasing }) => [
     path ?? formatName(service),
     `${kind ?? "-"}${erasing ? " (being erased)" : ""}`,

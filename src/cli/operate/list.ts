@@ -9,7 +9,7 @@ import type { ListFigures } from "../../observe/state/key-figures.ts";
 import { type RowReport } from "../../observe/state/row-pages.ts";
 import type { Sortable } from "../../service/list.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson, table } from "../command/output.ts";
+import { print, printReport, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { runningField } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
@@ -64,7 +64,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     throw usage(command, isRebuild ? "--rebuild takes a whole list, and no choice of rows" : "LIST is missing");
   if (isRebuild) return rebuild(node, list, flags["json"] === true);
   const { answer } = await node.read("lists ls", {});
-  await (flags["json"] === true ? printJson(answer) : print(formatLists(answer.lists)));
+  await (flags["json"] === true ? printReport(answer) : print(formatLists(answer.lists)));
 }
 
 function formatLists(lists: readonly ListFigures[]): string {
@@ -79,7 +79,7 @@ async function rebuild(node: AskedNode, list: string | undefined, isJson: boolea
   const { result, running } = await node.write("list rebuild", (order) =>
     order<CommandAnswer<"list rebuild">>({ command: "list rebuild", list }),
   );
-  if (isJson) return printJson({ rebuilding: result.lists, ...runningField(running) });
+  if (isJson) return printReport({ rebuilding: result.lists, ...runningField(running) });
   if (result.lists.length === 0) return print("no lists\n");
   const when = running ? "in the background; `maceken list DIR` shows when it is done" : "when the node starts";
   await print(`rebuilding ${result.lists.join(", ")} ${when}\n`);
@@ -105,7 +105,7 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
   );
   const { entries, next } = listed;
   if (entries.length === 0 && query.owner?.includes("/")) await node.warnOfPath(query.owner);
-  if (input.flags["json"] === true) return printJson({ list: figures, rows: entries, next });
+  if (input.flags["json"] === true) return printReport({ list: figures, rows: entries, next });
   const rows = entries.map(({ service, group, order, row }) => [
     formatName(service),
     JSON.stringify(group).slice(1, -1) || "-",

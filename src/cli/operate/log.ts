@@ -10,6 +10,7 @@ import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.
 import type { Change } from "../../observe/state/describe-patch.ts";
 import { formatName, isPathName } from "../../base/service-key.ts";
 import { hintForUnknown } from "../../base/removed-names.ts";
+import { withKeyPaths } from "../../observe/format/json-names.ts";
 import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
 import { serviceTextsIn, storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { Phrase } from "../../observe/format/phrase.ts";
@@ -304,7 +305,10 @@ async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolea
   function* lines(): Iterable<string> {
     for (const turn of turns) {
       isAny = true;
-      if (json) yield JSON.stringify({ node, ...turn, at: new Date(turn.atMs).toISOString(), changes: turn.changes });
+      if (json)
+        yield JSON.stringify(
+          withKeyPaths({ node, ...turn, at: new Date(turn.atMs).toISOString(), changes: turn.changes }),
+        );
       else yield* turnText(turn, changeLine, format);
     }
   }

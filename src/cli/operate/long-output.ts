@@ -1,5 +1,6 @@
 /** For commands that go through very many keys: their progress, and output that is never in memory as a whole. */
 import { performance } from "node:perf_hooks";
+import { withKeyPaths } from "../../observe/format/json-names.ts";
 import { print } from "../command/output.ts";
 import { progressLine } from "../command/progress-line.ts";
 
@@ -39,7 +40,7 @@ export function* batchesOf<T>(items: Iterable<T>): Generator<T[], void> {
   if (batch.length > 0) yield batch;
 }
 
-/** Prints a JSON array. By default it looks like that of `printJson`. */
+/** Prints a JSON array. By default it looks like that of `printReport`. */
 export async function printJsonItems(items: Iterable<unknown>, format = indented): Promise<void> {
   let isEmpty = true;
   for (const batch of batchesOf(items)) {
@@ -50,5 +51,5 @@ export async function printJsonItems(items: Iterable<unknown>, format = indented
 }
 
 function indented(item: unknown): string {
-  return `  ${JSON.stringify(item, null, 2).replaceAll("\n", "\n  ")}`;
+  return `  ${JSON.stringify(withKeyPaths(item), null, 2).replaceAll("\n", "\n  ")}`;
 }

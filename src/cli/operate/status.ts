@@ -21,7 +21,7 @@ import {
   runningText,
 } from "./parts-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson } from "../command/output.ts";
+import { print, printReport } from "../command/output.ts";
 import { sleepLines } from "../../observe/format/sleep-lines.ts";
 import { mismatchNotice } from "../../node/operators/mismatch-reports.ts";
 
@@ -58,7 +58,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
 
 function printParts(status: PartsStatus, isJson: boolean): Promise<void> {
   const { totals, ...rest } = status;
-  if (isJson) return printJson({ running: status.parts.every(({ running }) => running), ...totals, ...rest });
+  if (isJson) return printReport({ running: status.parts.every(({ running }) => running), ...totals, ...rest });
   // The process ID and the uptime belong to single parts.
   const { pid: _, uptimeMs: __, ...figures } = totals;
   const isAnyRunning = status.parts.some(({ running }) => running);
@@ -68,7 +68,7 @@ function printParts(status: PartsStatus, isJson: boolean): Promise<void> {
 }
 
 function printOnePiece({ answer, running, holder }: PartResult<NodeStatus>, isJson: boolean): Promise<void> {
-  if (isJson) return printJson({ running, ...(holder === undefined ? {} : { holder }), ...answer });
+  if (isJson) return printReport({ running, ...(holder === undefined ? {} : { holder }), ...answer });
   const state = running
     ? "yes"
     : holder === undefined

@@ -10,7 +10,7 @@ import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { invalidKinds } from "../../keys/life/service-check.ts";
 import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
-import { print, printError, printJson, errorAsJson } from "../command/output.ts";
+import { print, printError, printReport, errorAsJson } from "../command/output.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { usage } from "../command/parse.ts";
 import { formatPaths } from "../../observe/format/format-names.ts";
@@ -109,7 +109,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       error: one.error && errorAsJson(one.error),
     });
     const shown = node.log === undefined ? resolve(directory) : directory;
-    await printJson({ directory: shown, ...asJson(trial), ...(node.whole && { parts: parts.map(asJson) }) });
+    await printReport({ directory: shown, ...asJson(trial), ...(node.whole && { parts: parts.map(asJson) }) });
   } else {
     await print(formatTrial({ ...trial, refused, heldLists: changedLists(trial) }, directory, parts.length));
     if (error !== null) printError(error, false);

@@ -1,7 +1,7 @@
 /** `maceken purge`: removes erased data from a node's own files, and lists the copies that remain. */
 import type { SortedAnswer } from "../../node/operators/sorted-commands.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson } from "../command/output.ts";
+import { print, printReport } from "../command/output.ts";
 import { runningField } from "../operate/ask.ts";
 import { type AskedNode, onNode } from "../operate/asked-node.ts";
 import { runJob } from "./sorted-job.ts";
@@ -44,7 +44,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const kept = result.kept!;
   const inState = [...copiesInAnswers(kept), ...copiesInWork(kept), ...copiesInPauses(kept, locationWords(input))];
   const elsewhere = copiesElsewhere(result, input.values["log"] !== undefined);
-  if (input.flags["json"] === true) return printJson({ copies: [...inState, ...elsewhere], ...runningField(running) });
+  if (input.flags["json"] === true)
+    return printReport({ copies: [...inState, ...elsewhere], ...runningField(running) });
   const lines = [
     "The node's files are purged. Copies of erased data may remain in:",
     ...[...inState, ...elsewhere].map(({ what }) => `- ${visibleLine(what)}`),

@@ -107,7 +107,11 @@ export function runRestart(
   noteConstructed(state, work.unset, work.left ?? new Map());
   const { incarnation } = state;
   work.adoptIncarnation();
-  if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
+  if (state.incarnation !== incarnation) {
+    if (state.restoredAt !== undefined)
+      touch(state).earlierRestores = [...(state.earlierRestores ?? []), state.restoredAt];
+    touch(state).restoredAt = turn.now;
+  }
   if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
   namePausedEffects(state, Object.keys(app.effects));
   repairOlderData("beforeHooks", older);

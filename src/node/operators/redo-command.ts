@@ -1,11 +1,11 @@
 /** Redoes many calls, each in a system turn of its own (executor/redo-turn.ts). It waits a while for a running try to end. */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
-import { formatHandler } from "../../base/service-key.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { RedoCall, RedoneStep, RedoVerdict } from "../../executor/redo-turn.ts";
 import { longTokenOf } from "../../keys/sleep/sleeper-operations.ts";
 import type { RedoneStepText } from "../../observe/format/phrase.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { argumentBounds, viewOf } from "../../observe/format/view.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
@@ -61,6 +61,6 @@ export async function redoCalls(node: NodeWriter, choice: RedoChoice): Promise<C
 
 function reportOf({ before, after, mayHaveRun }: RedoneStep): RedoneStepText {
   const textOf = ({ what, args }: RedoneStep["before"]): string =>
-    `${formatHandler(what)}(${args.map((value) => printView(viewOf(value, argumentBounds), "", Infinity)).join(", ")})`;
+    formatNames(`${what}(${args.map((value) => printView(viewOf(value, argumentBounds), "", Infinity)).join(", ")})`);
   return { before: textOf(before), after: textOf(after), mayHaveRun, keepsKey: after.keepsKey };
 }

@@ -1,6 +1,6 @@
 /**
  * Shows the keys in a text as their callers wrote them: `orgs.--acme.leave()` as `orgs/acme.leave()`. Reports, notes and errors have
- * stored names, because scripts read them as JSON, so this runs where a text is printed. Only a text with `.-` can have
+ * stored names, so this runs where a text is printed, and json-names.ts where JSON is. Only a text with `.-` can have
  * a name to rewrite. The program's own text may have these characters too, as in `12.-20. Mai`, and is never rewritten.
  * typed-keys.ts is the inverse.
  */

@@ -33,8 +33,8 @@ export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}
   const now = options.now ?? (() => new Date());
   const format = (note: Note): string =>
     options.json === true
-      ? jsonLine(note, now(), options.part)
-      : textLine(note, now().toISOString(), options.part, options.paint);
+      ? jsonLine(withPaths(note), now(), options.part)
+      : textLine(withPaths(note), now().toISOString(), options.part, options.paint);
   let missed = 0;
   return (note) => {
     if (output.writableLength > maxPendingBytes) {
@@ -68,25 +68,38 @@ const fieldsWithNames: ReadonlySet<string> = new Set(["handler", "input", "lane"
 /** How the note about a failed handler begins. If the note has a code, the error is MaceKen's, and may name keys too. */
 const failedTry = /^[\w.-]+ failed \(try \d+\): /;
 
+/** Only the program's own notes name a service, and their text is the program's. */
+function withPaths(note: Note): Note {
+  const { code, service, message, fields } = note;
+  if (service !== undefined) return { ...note, service: formatName(service) };
+  const failure = code === undefined ? "" : (failedTry.exec(message)?.[0] ?? "");
+  const format = ([name, value]: [string, unknown]) => [
+    name,
+    typeof value === "string" && fieldsWithNames.has(name) ? formatNames(value) : value,
+  ];
+  const text = formatNames(failure) + formatNames(visibleLine(message.slice(failure.length)));
+  return {
+    ...note,
+    message: message.includes(".-") ? text : message,
+    ...(fields && { fields: Object.fromEntries(Object.entries(fields).map(format)) }),
+  };
+}
+
 function textLine(
   { level, code, service, message, fields }: Note,
   time: string,
   part: number | undefined,
   paint = (_: Note["level"], text: string): string => text,
 ): string {
-  // Only the program's own notes name a service, and their text is the program's.
-  const format = (words: string): string => (service === undefined ? formatNames(words) : words);
-  const failure = code === undefined ? "" : (failedTry.exec(message)?.[0] ?? "");
-  const text = format(failure) + format(visibleLine(message.slice(failure.length)));
-  let line = `${time} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${text}`;
+  const text = visibleLine(message);
+  let line = `${time} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(service)}: `}${text}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
     if (value === undefined) continue;
     if (key === "stack") stack = asText(value);
     else if (key === "remedy") remedy = visibleLine(asText(value));
-    else
-      line += ` ${key === "lane" ? "from" : visibleLine(key)}=${show(typeof value === "string" && fieldsWithNames.has(key) ? format(value) : value)}`;
+    else line += ` ${key === "lane" ? "from" : visibleLine(key)}=${show(value)}`;
   }
   // An error that has a remedy explains itself: where MaceKen noticed it is of no interest.
   const frames =

@@ -96,7 +96,7 @@ function* turnsFrom(kernel: KernelView, key: string, start: number): Generator<R
     const { turns } = readHistoryTurns(kernel, { key, from, limit });
     if (turns.length <= repeated) return;
     for (const { entries } of turns.slice(repeated)) {
-      const rows = entries.filter(({ type }) => type !== "version");
+      const rows = entries.filter(({ type }) => type !== "version" && type !== "restore");
       if (rows.length > 0) yield rows;
     }
     from = turns.at(-1)!.at;

@@ -15,6 +15,7 @@ const knownTypes: Readonly<Record<HistoryEntry["type"], true>> = {
   dead: true,
   operator: true,
   version: true,
+  restore: true,
 };
 
 /** Whether a node of a later release has sent an entry for which this one has no words. Readers skip it. */
@@ -87,6 +88,8 @@ export function formatEntry(entry: HistoryEntry): string {
       return error ?? "";
     case "version":
       return value ?? "";
+    case "restore":
+      return "from a backup, which may lack later turns of this key";
     case "effect":
     case "wait":
     case "timer":

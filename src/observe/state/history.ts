@@ -66,7 +66,7 @@ export interface HistoryEntry {
   readonly node: string;
   readonly key: string;
   readonly turn: number;
-  readonly type: HistoryRowType | "version";
+  readonly type: HistoryRowType | "version" | "restore";
   readonly id?: number;
   readonly name?: string;
   readonly args?: unknown;
@@ -125,16 +125,27 @@ export function readHistoryTurns(kernel: KernelView, query: HistoryQuery): Histo
   const rules = new HistoryRules(kernel.keys.kinds, historyOutlineOf(kernel.state, kernel.options.app));
   const hiding = new LateHiding(rules, name, naming.node);
   let lastVersion = previous && decodeTurn(previous[1])[0];
-  const decoded = turns.map(([entryKey, value]) => {
-    const entries: HistoryEntry[] = [];
+  const { earlierRestores = [], restoredAt = Infinity } = kernel.state;
+  const restores = [...earlierRestores, restoredAt].map(Math.floor);
+  let lastAt = previous === undefined ? Infinity : turnInHistoryKey(previous[0]).at;
+  const decoded = turns.map(([entryKey, value], index) => {
     const { at, turn } = turnInHistoryKey(entryKey);
     const [version, , rows] = decodeTurn(value);
     const common = { at: new Date(at).toISOString(), node: naming.node, key: naming.format(name), turn };
+    // No key stores a restore, so it is shown between the turns around it.
+    const restoresIn = (after: number, upTo: number): HistoryEntry[] =>
+      restores
+        .filter((time) => time > after && time <= upTo)
+        .map((time) => ({ ...common, at: new Date(time).toISOString(), type: "restore" }));
+    const entries = restoresIn(lastAt, at);
+    lastAt = at;
     if (version !== (lastVersion ?? version)) entries.push({ ...common, type: "version", value: version });
     lastVersion = version;
     const known = rows.filter(isKnownRow);
     hiding.apply(known);
     for (const row of known) entries.push({ ...common, type: typeOfRow(row), ...fieldsOfRow(row, naming) });
+    if (reverse && before === undefined && index === turns.length - 1)
+      entries.push(...restoresIn(at, Number.MAX_VALUE));
     return { at, entries };
   });
   const next = previous === undefined ? null : turns[0]![0].slice(whole.from.length);

@@ -1,4 +1,5 @@
 /** Describes the durable timers of a node for operators. Those that async functions wait for are shown with their calls. */
+import { formatName } from "../../base/service-key.ts";
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
@@ -11,6 +12,8 @@ export interface TimerReport {
   readonly id: number;
   /** `bank.onTick("x")` */
   readonly what: string;
+  /** The path of its key, such as `orders/17`. Absent for a named service. */
+  readonly key?: string;
   readonly dueAt: string;
   /** 0 for a timer that fires once. */
   readonly periodMs: number;
@@ -59,9 +62,11 @@ export function countTimersOfCalls({ state, keys }: KernelView): Pick<TimerRepor
 
 export function timerReport(timer: TimerState, state: NodeState): TimerReport {
   const { id, service, method, args, dueAt, periodMs, timetable } = timer;
+  const name = serviceName(service, state);
   return {
     id,
-    what: `${serviceName(service, state)}.${method}(${formatValueList(args)})`,
+    what: `${name}.${method}(${formatValueList(args)})`,
+    ...(state.keyed?.has(name) === true && { key: formatName(name) }),
     dueAt: new Date(dueAt).toISOString(),
     periodMs,
     ...timetable,
