@@ -16,8 +16,8 @@ const maxValues = 20;
 /** About how many bytes the copy of an operand may have. */
 const maxOperandBytes = 48;
 
-/** By the name of a variable: its position among the arguments of the step, or its value. */
-export type Operands = Record<string, number | readonly [value: unknown]>;
+/** By the name of a variable: its position among the arguments of the step, or its value. A frame keeps all numbers itself. */
+export type Operands = Record<string, unknown>;
 
 /** The reply of the effect or message that the turn has asked for last, and its arguments. */
 let lastReply: { operands?: Operands } | undefined;
@@ -59,7 +59,7 @@ function keepOperand(name: string, value: unknown, isInState: boolean): void {
   const position = isInState ? -1 : lastArgs!.indexOf(value);
   if (position < 0 && !isInState && bytesOf(value, maxOperandBytes) > maxOperandBytes) return;
   lastReply!.operands ??= {};
-  lastReply!.operands[name] = position >= 0 ? position : [isInState ? value : ownCopy(value)];
+  lastReply!.operands[name] = position >= 0 ? position : isInState ? value : ownCopy(value);
 }
 
 /** Estimates the stored size of plain data, and stops counting above `max`. Anything else is infinitely large. */

@@ -81,7 +81,7 @@ function actionOf(node: OperatedState, operation: StateOperation): SystemInput["
     case "dropEffect":
       return { name: "effects drop", findKey: () => keyOfEffect(node, operation) };
     case "cancelCall":
-      return { name: "calls cancel", findKey: () => keyOfCall(node.state, findCall(node, operation)) };
+      return { name: "calls cancel", findKey: () => keyOfWaiting(node.state, findCall(node, operation)) };
     case "cancelCallOfKey":
       return { name: "calls cancel", findKey: () => operation.name };
     case "cancelTimer":
@@ -107,7 +107,7 @@ function findCall(
   return find === undefined ? findWaitingCall(state, id) : find();
 }
 
-export function keyOfCall(state: NodeState, found: WaitingCall | undefined): string | undefined {
+export function keyOfWaiting(state: NodeState, found: WaitingCall | undefined): string | undefined {
   const service = found && serviceOfCall(state, found.promise);
   return service && lastNameOf(service);
 }

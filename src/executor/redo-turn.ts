@@ -8,7 +8,7 @@ import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
 import type { EffectState } from "../turn/state/node-state.ts";
 import type { WaitingCall } from "../turn/state/waiting-calls.ts";
 import { type NewStep, redoStep, stepsOf, type WaitingStep } from "../turn/work/redo.ts";
-import { keyOfCall, type OperatedState } from "./operator-turns.ts";
+import { keyOfWaiting, type OperatedState } from "./operator-turns.ts";
 
 export interface RedoCall {
   readonly kind: "redoCall";
@@ -46,7 +46,7 @@ export function redoTurn(node: OperatedState, triesOf: TriesOf, operation: RedoC
   let isDeclined = false;
   const findKey = (): string | undefined => {
     if (isDeclined) return undefined;
-    return "name" in call ? call.name : keyOfCall(node.state, call.find());
+    return "name" in call ? call.name : keyOfWaiting(node.state, call.find());
   };
   const run = (): void => {
     if (isDeclined) return;

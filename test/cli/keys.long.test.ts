@@ -24,7 +24,8 @@ async function allPages(field: string, limit: number, ...args: string[]): Promis
 async function checkKeys(data: string): Promise<void> {
   const names = (await allPages("keys", 520, "keys", data)).map(({ service }) => service);
   assert.equal(new Set(names).size, 610);
-  assert.deepEqual(names, names.toSorted());
+  // The order is that of the stored names, in which the last key has no quotes.
+  assert.deepEqual(names, [...names.slice(0, -1).toSorted(), String.raw`"x\u001b[2J"`]);
   const paramsOf = async (...args: string[]) =>
     (await allPages("keys", 2, "keys", data, ...args)).map(({ params }) => params.join());
   assert.deepEqual(await paramsOf("orgs"), ["Ä b", "acme", "big"]);
@@ -84,7 +85,8 @@ async function checkNames(data: string): Promise<void> {
   for (const args of [["timers", "ls"], ["dead", "ls"], ["effects", "ls"], ["calls", "ls"], ["inspect"]]) {
     const text = await desk.text(...args, data);
     assert.ok(text.includes("orgs/acme/tickets/1") && !text.includes(".--"), text);
-    assert.ok((await desk.text(...args, data, "--json")).includes("orgs.--acme.--tickets.--1"));
+    const json = await desk.text(...args, data, "--json");
+    assert.ok(json.includes("orgs/acme/tickets/1") && !json.includes(".--"), json);
   }
   const log = await desk.text("log", data, "--service", "orgs/acme/tickets/2");
   assert.match(

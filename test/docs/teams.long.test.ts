@@ -38,7 +38,7 @@ test("each command prints what the page shows, and the timeline has both apps", 
   project.save("billing.ts", charge);
   await project.type(`! ${dryRun} # invoices.charge, sent lately by shop … peers have lately sent invoices.charge`);
   await project.type(`! ${dryRun} | grep invoices/`);
-  await project.type(`! ${dryRun} --json # "invoices.--2.charge" … "message-removed"`);
+  await project.type(`! ${dryRun} --json # "invoices/2.charge" … "message-removed"`);
   project.save("billing.ts");
   await project.type(dryRun);
 
@@ -93,7 +93,7 @@ test("a caller that is rolled back too far is refused, or warned if it accepts t
   await deployShop();
   await project.rollBillingBack();
   await project.type("npx maceken status data/shop # 1 call waits for an operator");
-  await project.type('npx maceken dead ls data/shop --json # "orders.--3"');
+  await project.type('npx maceken dead ls data/shop --json # "orders/3"');
   project.save("shop.ts");
   await deployShop();
   await project.type('curl localhost:8080/orders/3/show # "shipping"');

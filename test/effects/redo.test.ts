@@ -318,3 +318,35 @@ for (const sleeps of [false, true])
       assert.equal(node.call(`${name}.result`), "MK_CANCELLED");
     });
   });
+
+class Sized extends Service<typeof effects> {
+  static readonly messages: Messages<Sized> = { literal: true, argument: true, copy: true };
+  async literal(bytes: number) {
+    await this.turn.outside("charge", "card_4242424242", { text: "x".repeat(bytes) });
+  }
+  async argument(bytes: number) {
+    const letter = { text: "x".repeat(bytes) };
+    await this.turn.outside("charge", "card_4242424242", letter);
+  }
+  async copy(bytes: number) {
+    const customer = { id: "cus_4711081542", card: "card_4242424242", country: "CH" };
+    await this.turn.outside("charge", customer.card, { text: "x".repeat(bytes) });
+  }
+}
+
+test("an operand makes its call only a few bytes larger, however large the arguments are", (context) => {
+  const node = new KernelOnFiles(
+    app({ version: 1 })
+      .service("sized", () => new Sized())
+      .outside(effects),
+  );
+  for (const bytes of [1, 5_000]) {
+    const [without, argument, copy] = ["literal", "argument", "copy"].map((method) => {
+      // The first call also stores the shapes.
+      for (let round = 0; round < 2; round++) node.call(`sized.${method}`, [bytes]);
+      return node.records.at(-1)!.length;
+    }) as [number, number, number];
+    context.diagnostic(`${without} bytes without operands, ${argument} with an argument, ${copy} with a copy`);
+    assert.ok(argument <= without + 16 && copy <= without + 56);
+  }
+});

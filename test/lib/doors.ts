@@ -514,6 +514,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "call-errors",
     "call-numbers",
     "cancel-commands",
+    "redo-command",
     "chosen-status",
     "client",
     "command-row",

@@ -71,6 +71,6 @@ for (const NODE_ENV of ["production", "development"])
         assert.equal(log.split(line).length, 2, `${line} is not once in\n${log}`);
       assert.deepEqual(new Set(log.match(/boots|hats|mugs/g)), new Set([item]));
     }
-    assert.match(await text("log", "--service", "orders/1", "--json"), /"service":"orders.--1","args":.*"boots"/);
+    assert.match(await text("log", "--service", "orders/1", "--json"), /"service":"orders\/1","args":.*"boots"/);
     assert.equal((await text("log", "--service", "orders/1.parts[0].status")).match(/ -> /g)?.length, 2);
   });

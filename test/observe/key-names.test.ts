@@ -34,10 +34,10 @@ function printed(note: Omit<Note, "level">, json = false): string {
   return json ? text : text.replace(/^\S+ warn +/, "").trimEnd();
 }
 
-test("a note shows keys for people, and stored names as JSON", () => {
+test("a note shows keys by their paths, also as JSON", () => {
   const note = { message: `${ticket}.close failed`, fields: { handler: `${ticket}.close` } };
   assert.equal(printed(note), "orgs/acme/tickets/17.close failed handler=orgs/acme/tickets/17.close");
-  assert.equal(JSON.parse(printed(note, true)).message, note.message);
+  assert.equal(JSON.parse(printed(note, true)).message, "orgs/acme/tickets/17.close failed");
   assert.equal(
     printed({
       code: "MK_VALUE_NOT_PERSISTENT",

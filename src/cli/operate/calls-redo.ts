@@ -12,7 +12,7 @@ import type { AskedNode } from "./asked-node.ts";
 import { cancelAll, type CancelTarget, countText, endedText, idsOfCall, idsText, noteDryRun } from "./by-filter.ts";
 
 /** Returns the calls that had ended or gone on. Errors: MK_USAGE if a call was refused, after the others were redone. */
-export async function redo(
+export async function runRedo(
   node: AskedNode,
   targets: readonly CancelTarget[],
   choice: Omit<RedoChoice, "ids">,

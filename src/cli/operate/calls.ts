@@ -13,7 +13,7 @@ import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
-import { redo } from "./calls-redo.ts";
+import { runRedo } from "./calls-redo.ts";
 import { Spool } from "./spool.ts";
 import { type CancelAnswer, noSuchCall } from "../../node/operators/cancel-commands.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
@@ -95,7 +95,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
       if (targets.length === 0) await node.warnOfPath(filter?.service);
       const ended = await (isCancel
         ? cancel(node, targets, filter, isJson)
-        : redo(node, targets, { filter, dryRun, force }, isJson));
+        : runRedo(node, targets, { filter, dryRun, force }, isJson));
       if (filter === undefined && ended.length > 0) throw noSuchCall(ended.map(idText).join(", "));
       return;
     }

@@ -29,7 +29,7 @@ export interface CancelAnswer<Result = boolean> {
 
 export const answerAfterMs = 2_000;
 const batches = { goalMs: 100, maxCount: 128 };
-export const pollMs = 5;
+const pollMs = 5;
 
 /** A call that no longer matches the filter has gone on since it was listed, and is left alone. */
 export async function cancelCalls(

@@ -10,7 +10,7 @@ import { printView } from "../../observe/format/print-view.ts";
 import { argumentBounds, viewOf } from "../../observe/format/view.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
-import { answerAfterMs, type CancelAnswer, forEachCall, pollMs } from "./cancel-commands.ts";
+import { answerAfterMs, type CancelAnswer, forEachCall } from "./cancel-commands.ts";
 import type { NodeWriter } from "./command-row.ts";
 import type { EntryId } from "./listing.ts";
 
@@ -42,7 +42,7 @@ export async function redoCalls(node: NodeWriter, choice: RedoChoice): Promise<C
       const waiting = "find" in found ? found.find() : undefined;
       return waiting && (token === undefined || token === longTokenOf(waiting)) ? waiting : undefined;
     };
-    for (let waitMs = pollMs; ; waitMs += pollMs) {
+    for (let waitMs = 5; ; waitMs += 5) {
       const verdicts: RedoVerdict[] = [];
       const call = name === undefined ? { find } : { name, token: token! };
       await node.operate({ kind: "redoCall", call, dryRun, force, onVerdict: (verdict) => verdicts.push(verdict) });

@@ -24,6 +24,8 @@ const errorIntroductions = [
 const programError = `(?:${errorIntroductions.map(({ source }) => source).join("|")})(?!${ownError.source}).*`;
 /** The program's texts are matched only to be skipped. */
 const pieces = new RegExp(`${quotedString.source}|${regExpLiteral.source}|${programError}|([\\w.-]+)`, "g");
+/** The node's own messages about a key have its name as their first argument. */
+const keyOfUpkeep = /(?<=#keys\.\w+\()"([\w.-]+)"/g;
 /** No stored name is longer, even with a method behind it. */
 const maxWordLength = 8_192;
 
@@ -33,7 +35,7 @@ const maxWordLength = 8_192;
  */
 export function formatNames(text: string, nameIn: (word: string) => string = withoutLastField): string {
   if (!text.includes(".-")) return text;
-  return text.replace(pieces, (piece, word: string | undefined) => {
+  return text.replace(keyOfUpkeep, "$1").replace(pieces, (piece, word: string | undefined) => {
     if (word === undefined || word.length > maxWordLength || !word.includes(".-")) return piece;
     const name = nameIn(word);
     return formatName(name) + word.slice(name.length);

@@ -19,7 +19,7 @@ import { comparableForm } from "../state/payload.ts";
 import { Deadline } from "../state/timed-promises.ts";
 import { expectAnswersAbove } from "./held-calls.ts";
 import { promiseOfLetter } from "./letter-view.ts";
-import { isFinal, keptArguments, unrunMessageOf } from "./resending.ts";
+import { isFinalReply, keptArguments, unrunMessageOf } from "./resending.ts";
 
 /** What a function awaits. `promises` lead from the function to the reply, through time limits and returned promises. */
 interface Awaited {
@@ -76,7 +76,7 @@ function findStep({ dead, effects }: NodeState, frame: CallFrame, { promises, re
   const error = held?.outcome.error as MaceKenError | undefined;
   // An operator can retry a parked message at its receiver.
   const isUnrun =
-    unrunMessageOf(promises.at(-1)!, error) !== undefined && (error!.code !== "MK_PARKED" || isFinal(reply));
+    unrunMessageOf(promises.at(-1)!, error) !== undefined && (error!.code !== "MK_PARKED" || isFinalReply(reply));
   return isUnrun
     ? { ...step, effect: undefined, args: keptArguments(reply) }
     : `the message ${reply.what} has run or may yet run`;
@@ -87,7 +87,7 @@ export function redoStep(turn: ActiveTurn, step: WaitingStep, mayHaveRun: boolea
   const { state, sends, outputs, entered, history } = turn;
   const { frame, reply, effect: old } = step;
   const operands = Object.entries(reply.operands ?? {}).map(
-    ([name, kept]) => [name, typeof kept === "number" ? step.args[kept] : kept[0]] as const,
+    ([name, kept]) => [name, typeof kept === "number" ? step.args[kept] : kept] as const,
   );
   const key = history?.keys.get(history.receiver ?? "");
   key?.learnFromWaiters(reply.promise!, true);
@@ -117,7 +117,7 @@ export function redoStep(turn: ActiveTurn, step: WaitingStep, mayHaveRun: boolea
   if (hasWritten || entered.hasWritingCalls || entered.hasRemovals) return "its expression changes stored state";
   if (sends.count > before.sends + 1 || hasOtherTimers) return "its expression sends or starts more than its step";
   if (now === undefined || !sends.hasAskedFor(now.reply)) return "its expression asks for no new effect or message";
-  for (const [name, value] of operands) now.reply.operands = { ...now.reply.operands, [name]: [value] };
+  for (const [name, value] of operands) now.reply.operands = { ...now.reply.operands, [name]: value };
   const { what } = now.reply;
   const effect = sends.effects.find((each) => each.reply === now.reply)?.state;
   if (effect === undefined) return { what, args: sends.argumentsOf(sends.requests.at(-1)!), keepsKey: false };

@@ -31,11 +31,11 @@ import { serviceOfPromise } from "./key-of-work.ts";
 export function unrunMessageOf({ source }: DurablePromise, error: unknown): ReplyState | undefined {
   if (!(source instanceof ReplyState) || keptMessage(source) === undefined) return undefined;
   if (!isHoldable(error) || !error.certainlyDidNotRun || isDroppedError(error)) return undefined;
-  const hasFailedFinally = isFinal(source) && (error.code === "MK_PARKED" || error.code === "MK_HANDLER_FAILED");
+  const hasFailedFinally = isFinalReply(source) && (error.code === "MK_PARKED" || error.code === "MK_HANDLER_FAILED");
   return hasFailedFinally || namesMessage(error, source.what) ? source : undefined;
 }
 
-export function isFinal({ call }: ReplyState): boolean {
+export function isFinalReply({ call }: ReplyState): boolean {
   return call !== withoutFinalMark(call);
 }
 
@@ -81,7 +81,7 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   }
   if (interest === "unclear" || (retry.retriedBy === "node" && needsOperator(state, promise))) return false;
   const reply = sendCopy(turn, earlier);
-  if (isFinal(earlier)) turn.makeFinal(reply);
+  if (isFinalReply(earlier)) turn.makeFinal(reply);
   if (retry.held !== undefined) reply.held = retry.held;
   reply.firstTry = earlier.firstTry ?? { id: withoutFinalMark(earlier.call), at: earlier.at };
   turn.history?.noteResent();
