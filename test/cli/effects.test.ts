@@ -93,7 +93,8 @@ test("effects that fail", async (t) => {
       "no effect is tried again; 1 effect is already under way\n",
     );
     assert.equal(await effects("drop", "data", "--effect", "hang"), "1 effect is dropped\n");
-    assert.equal((await waiting).body.code, "MK_CANCELLED");
+    // The call is held, and a client without an idempotency key cannot wait for it.
+    assert.equal((await waiting).body.code, "MK_HANDLER_FAILED");
     assert.deepEqual(await list(), []);
   });
 
