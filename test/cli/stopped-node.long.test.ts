@@ -123,7 +123,8 @@ for (const signal of ["SIGKILL", "SIGTERM"] as const)
     );
     assert.match(await folder.say("dead", "retry", "data", await idOf('"apple"')), /^dead letter \d+ runs again when/);
     assert.match(await folder.say("dead", "retry", "data", await idOf('"late"')), /^dead letter \d+ runs again when/);
-    assert.match(await folder.say("dead", "drop", "data", "--all"), /^1 dead letter is dropped/);
+    // The call whose effect was dropped is still held.
+    assert.match(await folder.say("dead", "drop", "data", "--all"), /^2 dead letters are dropped/);
     assert.deepEqual(await letters(), []);
 
     folder.write("up", "");

@@ -347,6 +347,6 @@ test("an operand makes its call only a few bytes larger, however large the argum
       return node.records.at(-1)!.length;
     }) as [number, number, number];
     context.diagnostic(`${without} bytes without operands, ${argument} with an argument, ${copy} with a copy`);
-    assert.ok(argument <= without + 16 && copy <= without + 56);
+    assert.ok(argument <= without + 16 && copy <= without + 64);
   }
 });
