@@ -24,6 +24,9 @@ const effects = {
 
 class Bill extends Service<typeof effects> {
   static readonly messages: Messages<Bill> = { pay: true };
+  constructor(_id: string) {
+    super();
+  }
   pay() {
     void this.collect();
   }

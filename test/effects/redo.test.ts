@@ -23,6 +23,9 @@ class Till extends Service {
     peek: { readOnly: true },
   };
   count = 0;
+  constructor(_id: string) {
+    super();
+  }
   take(name: string) {
     return `${name} ${++this.count}`;
   }
@@ -39,6 +42,9 @@ class Bill extends Service<typeof effects> {
   outcome: unknown = "open";
   count = 0;
   readonly lines = Array.from({ length: 50 }, (_, at) => at);
+  constructor(_id: string) {
+    super();
+  }
   open() {
     this.count = 1;
   }
@@ -51,65 +57,65 @@ class Bill extends Service<typeof effects> {
   result() {
     return this.outcome;
   }
-  async finish(work: Promise<unknown>) {
+  protected async finish(work: Promise<unknown>) {
     this.outcome = await work;
   }
-  async plain() {
+  protected async plain() {
     const cents = 1900;
     return await this.turn.outside("charge", card(), cents);
   }
-  async equal() {
+  protected async equal() {
     return await this.turn.outside("charge", "amex");
   }
-  async keyed() {
+  protected async keyed() {
     return await this.turn.outside({ effect: "charge", idempotencyKey: "bill 1" }, card());
   }
-  async limited() {
+  protected async limited() {
     return await this.turn.within("1 min", this.turn.outside("charge", card()));
   }
-  async operands() {
+  protected async operands() {
     const { lines } = this;
     const letter = { text: "x".repeat(5_000) };
     const customer = { card: "mastercard", country: "CH" };
     return await this.turn.outside("charge", card(), lines.length, letter, customer.card);
   }
-  async reads() {
+  protected async reads() {
     return await this.turn.outside("charge", card(), direct(Till, "1").peek());
   }
-  async both() {
+  protected async both() {
     return (await Promise.all([this.plain(), this.keyed()])).join();
   }
-  async message() {
+  protected async message() {
     return await ref<Till>("node/till").take(card());
   }
-  async caught() {
+  protected async caught() {
     try {
       return await this.turn.outside("charge", card());
     } catch (error) {
       return (error as MaceKenError).code;
     }
   }
-  async large() {
+  protected async large() {
     const letter = { text: "x".repeat(5_000) };
     return await this.turn.outside("charge", letter.text.length);
   }
-  async inner() {
+  protected async inner() {
     return await this.turn.outside("charge", await 1);
   }
-  async writes() {
+  protected async writes() {
     return await this.turn.outside("charge", ++this.count);
   }
-  async counts() {
+  protected async counts() {
     let count = 0;
     return await this.turn.outside("charge", ++count);
   }
-  async writesAnother() {
+  protected async writesAnother() {
     return await this.turn.outside("charge", direct(Till, "1").next());
   }
-  async sends() {
+  protected async sends() {
     return await this.turn.outside("charge", isFixed && !ref<Till>("node/till").next());
   }
-  async schedules() {
+  protected async schedules() {
     return await this.turn.outside(
       "charge",
       isFixed &&
@@ -118,16 +124,16 @@ class Bill extends Service<typeof effects> {
         }, "1 h"),
     );
   }
-  async throws() {
+  protected async throws() {
     return await this.turn.outside("charge", isFixed && JSON.parse("{"));
   }
-  async joins() {
+  protected async joins() {
     return (await Promise.all([this.turn.outside("charge", card())]))[0];
   }
 }
 
 const shop = app({ version: 1, parts: false })
-  .service("till", () => new Till())
+  .service("till", () => new Till(""))
   .keyed("tills/:id", Till)
   .keyed("bills/:id", Bill, { history: { keep: "30 d", hide: ["pin"] } })
   .outside(effects);

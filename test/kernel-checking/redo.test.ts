@@ -19,6 +19,9 @@ let card = "";
 class Bill extends Service<typeof effects> {
   static readonly messages: Messages<Bill> = { pay: true, show: { readOnly: true } };
   readonly paid: string[] = [];
+  constructor(_id: string) {
+    super();
+  }
   async pay() {
     this.paid.push(await this.turn.outside("charge", card));
   }

@@ -74,7 +74,7 @@ class Shop {
 /** Sizes in bytes depend on the IDs of objects, and the IDs of calls on whether their key sleeps. */
 function comparable(answer: unknown, ...ignored: string[]): any {
   const json = JSON.stringify(answer, (field, value) => (["bytes", ...ignored].includes(field) ? undefined : value));
-  return JSON.parse(json.replace(/"(\d+\/)?(\d+|[\w.-]+@[\w-]+) {2}/g, '"ID  '));
+  return JSON.parse(json.replace(/"(\d+\/)?(\d+|[\w/]+@[\w-]+) {2}/g, '"ID  '));
 }
 
 function inAnyOrder(items: readonly unknown[]): string[] {
