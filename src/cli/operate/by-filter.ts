@@ -8,7 +8,7 @@ import { formatNames } from "../../observe/format/format-names.ts";
 import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
-import { print, printJson, printWarning } from "../command/output.ts";
+import { print, printReport, printWarning } from "../command/output.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { runningField, type SendOrder } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, type Numbered } from "./asked-node.ts";
@@ -65,6 +65,10 @@ export interface CancelTarget extends Numbered<EntryId> {
   readonly idInKey?: string | undefined;
 }
 
+export function idsOfCall({ id, idInKey }: CancelTarget): EntryId[] {
+  return typeof id === "number" && idInKey !== undefined ? [id, idInKey] : [id];
+}
+
 export interface CancelResult {
   readonly cancelled: readonly CancelTarget[];
   readonly ended: readonly CancelTarget[];
@@ -81,7 +85,7 @@ export async function cancelAll<Id extends EntryId>(
   node: AskedNode,
   targets: readonly CancelTarget[],
   idsOf: (target: CancelTarget) => readonly Id[],
-  send: (order: SendOrder, ids: readonly Id[]) => Promise<CancelAnswer>,
+  send: (order: SendOrder, ids: readonly Id[], targets: readonly CancelTarget[]) => Promise<CancelAnswer>,
 ): Promise<CancelResult> {
   const cancelled: CancelTarget[] = [];
   const ended: CancelTarget[] = [];
@@ -95,7 +99,11 @@ export async function cancelAll<Id extends EntryId>(
         batch.push(queue[at + batch.length]!.ids[0]!);
         length += JSON.stringify(batch.at(-1)).length + 1;
       }
-      const answer = await send(order, batch);
+      const answer = await send(
+        order,
+        batch,
+        queue.slice(at, at + batch.length).map(({ target }) => target),
+      );
       for (const message of answer.leftRunning ?? []) leftRunning.add(message);
       for (const isCancelled of answer.results) {
         const { target, ids } = queue[at]!;
@@ -130,7 +138,7 @@ export async function printCancelled(
     await print(`${text}${endedText(ended.length)}\n`);
     return noteLeftRunning(leftRunning);
   }
-  return printJson({
+  return printReport({
     cancelled: cancelled.map(({ id }) => id),
     ...(node.whole !== undefined && { parts: cancelled.map(({ part }) => part) }),
     ...(ended.length > 0 && { ended: ended.map(idText) }),
