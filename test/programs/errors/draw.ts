@@ -109,7 +109,7 @@ class Drawer {
         ],
       ],
       [1, () => [{ op: "dropEffect", which }]],
-      [3, () => [{ op: "redo", which }]],
+      [5, () => [{ op: "wait", ms: random.from([0, 200, 2_000]) }, { op: "redo" }]],
       [1, () => [{ op: "retry" }]],
       [1, () => [{ op: "repair" }]],
       [2, () => [kill]],

@@ -69,9 +69,9 @@ export type Action =
   | ({ readonly op: "job"; readonly isUnkeyed?: true } & Method)
   | { readonly op: "wait"; readonly ms: number }
   /** "stop" has the program cancel one of its promises, and "cancel" is `maceken calls cancel`. */
-  | { readonly op: "stop" | "cancel" | "redo" | "dropLetter" | "dropEffect"; readonly which: number }
+  | { readonly op: "stop" | "cancel" | "dropLetter" | "dropEffect"; readonly which: number }
   | { readonly op: "kill"; readonly app: AppName; readonly operations: number; readonly downMs: number }
-  | { readonly op: "retry" | "repair" };
+  | { readonly op: "retry" | "redo" | "repair" };
 
 /** `gap`: how many simulated events pass before the next action. Without it, the nodes come to rest. */
 export type Event = Action & { readonly gap?: number };

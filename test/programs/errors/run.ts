@@ -141,7 +141,8 @@ class Run {
       case "cancel":
         return choose((app) => app.cancellations(), event.which);
       case "redo":
-        return choose((app) => app.redos(), event.which);
+        for (const redo of this.#both.flatMap((app) => app.redos())) redo();
+        return;
       case "dropLetter":
         return choose((app) => app.letterDrops(), event.which);
       case "dropEffect":
@@ -179,6 +180,7 @@ class Run {
 
   async #finish(): Promise<void> {
     running.isRepaired = true;
+    if (this.#program.history.some(({ op }) => op === "redo")) await this.#perform({ op: "redo", gap: 0 }, 0);
     await this.#system.advance(restMs);
     for (let round = 0; round < 2; round++) {
       for (const app of this.#both) app.retryLetters();
