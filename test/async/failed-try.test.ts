@@ -182,7 +182,7 @@ class Till extends Service<typeof effects> {
   async endsKey() {
     try {
       await this.charge();
-      this.turn.end();
+      this.turn.end({ keepKeysBelow: true });
       this.refuse();
     } catch (error) {
       this.tell("refund r1");

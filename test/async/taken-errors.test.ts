@@ -18,7 +18,7 @@ class Batch extends Service<typeof effects> {
   job: Promise<unknown> | undefined;
   readonly failing = this.turn.event();
 
-  start(form: Unchecked<"cancelled">, fault: Fault): void {
+  start(form: Unchecked<"cancelled">, fault: Unchecked<Fault>): void {
     this.job = this.run(form, fault);
   }
   stop(): void {

@@ -50,7 +50,7 @@ class Crew extends Service<typeof effects> {
   constructor(_id: string) {
     super();
   }
-  start(job: Unchecked<"direct">, kind: Kind): void {
+  start(job: Unchecked<"direct">, kind: Unchecked<Kind>): void {
     this.job = this[job](kind);
     void this.watch("job", this.job);
   }

@@ -286,14 +286,11 @@ test("the effect of a key that cannot wake holds up no other, and runs once a me
   assert.equal(finish().split(" ").sort().join(" "), "a0 a1");
 });
 
-test("a start warns of sleeping effects whose arguments no longer fit", () => {
+test("a start is refused if the arguments of sleeping effects no longer fit", () => {
   const { node, renew, pause } = start();
   pause("pauseEffect");
   renew("a0");
   assert.equal(node.kernel.state.effects.size, 0);
-  node.restart(shopOf({ charge: effect(async (_, id: string, cents: number) => id + cents) } as never));
-  assert.match(
-    node.notes.map(({ message }) => message).join("\n"),
-    /a waiting effect.*charge|charge.*a waiting effect/,
-  );
+  const changed = shopOf({ charge: effect(async (_, id: string, cents: number) => id + cents) } as never);
+  assert.throws(() => node.restart(changed), { code: "MK_UPGRADE_FAILED", message: /a waiting effect.*charge/ });
 });
