@@ -12,6 +12,7 @@ import { testCommits } from "./commits.ts";
 import { testDeadly } from "./deadly.ts";
 import { testHandOvers } from "./hand-overs.ts";
 import { testNodes } from "./nodes.ts";
+import { testRedo } from "./redo.ts";
 import { testRestored } from "./restored.ts";
 import { testSplits } from "./splits.ts";
 import { testStopped } from "./stopped.ts";
@@ -33,6 +34,7 @@ describe("a log in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed"
   describe("what ends its process", () => testDeadly(() => pair));
   describe("nodes that are stopped", () => testStopped(() => pair));
   describe("hand-overs", () => testHandOvers(() => pair));
+  describe("a redo", () => testRedo(() => pair));
   describe("a split network", { skip: !canSplit() && "this needs root and network namespaces" }, () =>
     testSplits(() => pair),
   );
