@@ -49,6 +49,8 @@ test("odd values come back unchanged or match nothing, and leave no dead letter"
   await assert.rejects(insertUser(db, "x".repeat(401)), { code: "LOGIN_INVALID" });
   await insert(db, "session", "1", { userId: "ann", token: "1", expiresAt: new Date(NaN) });
   assert.deepEqual(await db.findMany({ model: "user", limit: -1 }), []);
+  assert.equal((await db.findMany({ model: "user", limit: Infinity })).length, 1);
+  assert.deepEqual(await db.findMany({ model: "user", offset: Infinity }), []);
   assert.deepEqual(system.deadLetters("product"), []);
 });
 

@@ -143,6 +143,7 @@ function markDuplicate(error: unknown): never {
   throw error;
 }
 
+/** The result is finite, because the store's messages refuse other numbers. */
 function wholeNumber(value: unknown): number {
-  return Math.max(0, Math.floor(Number(value)) || 0);
+  return Math.min(Math.max(0, Math.floor(Number(value)) || 0), Number.MAX_SAFE_INTEGER);
 }
