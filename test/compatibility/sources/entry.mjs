@@ -2,13 +2,11 @@
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
-let onLoaded;
-const loaded = new Promise((resolve) => (onLoaded = resolve));
-test("loads", () => loaded);
+const loaded = Promise.withResolvers();
+test("loads", () => loaded.promise);
 // The product's server parses the arguments of the process, and refuses those that it does not know.
 const path = process.argv.pop();
 const file = pathToFileURL(path);
 // A new project finds its page relative to its own folder.
 process.chdir(/^projects\/\w+/.exec(path)?.[0] ?? ".");
-await import(file.href);
-onLoaded();
+await import(file.href).then(loaded.resolve, loaded.reject);

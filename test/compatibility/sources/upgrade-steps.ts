@@ -17,7 +17,9 @@ export type Step =
   | "11. ranges"
   | "12. errors"
   | "13. arguments"
-  | "16. dashboards";
+  | "16. dashboards"
+  | "18. owners"
+  | "24. paths in JSON";
 
 interface Replacement {
   /** "libraries": the tests run with this tree's versions of fast-check and TypeScript. */
@@ -104,12 +106,24 @@ const replacements: readonly Replacement[] = [
   { step: "4. options and spellings", in: /^projects\/product\/server/, from: /^.*"take-back".*$/gm, to: "" },
 
   { step: "8. held calls", in: /^examples\/helpdesk\//, from: "=> !org.isLeaving", to: '$&, failure: "answer"' },
-  { step: "8. held calls", in: /^test\/testing\/fakes/, from: "a: app({ version: 1", to: '$&, failure: "answer"' },
+  {
+    step: "8. held calls",
+    in: /^test\/(?:testing\/fakes|observe\/key-log|library\/transaction\/failed-steps)\./,
+    from: "app({ version: 1",
+    to: '$&, failure: "answer"',
+  },
 
   { step: "12. errors", in: /\/module-variable\.ts$/, from: "import {", to: 'import { volatile } from "maceken"; $&' },
   { step: "12. errors", in: /\/module-variable\.ts$/, from: "let issued = 0", to: "let issued = volatile(() => 0)" },
 
   { step: "13. arguments", in: /^test\/effects\/loops/, from: "how, Infinity)", to: "how, Number.MAX_SAFE_INTEGER)" },
+
+  {
+    step: "18. owners",
+    in: /^test\/keys\/desk/,
+    from: /(?<=close\(\) \{\s+this\.turn\.end\()/g,
+    to: "{ keepKeysBelow: true }",
+  },
 
   {
     step: "libraries",
