@@ -22,10 +22,10 @@ export interface Victim {
 }
 
 export function filesIn(location: string): Victim {
-  const isFile = (path: string): boolean => statSync(join(location, path)).isFile();
+  const hasData = (path: string): boolean => !path.endsWith(".gitignore") && statSync(join(location, path)).isFile();
   return {
     location,
-    list: async () => readdirSync(location, { recursive: true, encoding: "utf8" }).filter(isFile).sort(),
+    list: async () => readdirSync(location, { recursive: true, encoding: "utf8" }).filter(hasData).sort(),
     read: async (path) => readFileSync(join(location, path)),
     write: async (path, bytes) =>
       bytes === undefined ? rmSync(join(location, path)) : writeFileSync(join(location, path), bytes),
