@@ -378,7 +378,7 @@ class RestlessTask extends Task {
     this.hasStoredAtStart = true;
     this.restarts++;
   }
-  override call(call: Call): Result {
+  override call(call: Call, _body?: Script): Result {
     const mayHaveRepeated = this.hasStoredAtStart && !outside.stage.renewsVolatiles;
     if (this.starts === 0) outside.stage.complain("a handler finds new volatile fields without `restarted()`");
     if (this.starts > 1 && !mayHaveRepeated)
