@@ -2,6 +2,8 @@
  * Loads Amazon's S3 client, with the endpoint, region and credentials that Amazon's other tools would use. Gives each
  * request a timeout and each response a size limit: by itself the client would wait for ever and read any amount.
  */
+import { Agent as HttpAgent } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
 import { createRequire } from "node:module";
 import { pipeline, type Readable, Transform } from "node:stream";
 import { pathToFileURL } from "node:url";
@@ -36,7 +38,8 @@ function pathOfPackage(name: string, user: string): string {
 export interface ArchiveProxy {
   /** It may contain a password, so messages show only its host. */
   readonly url: URL;
-  readonly pathOfAgent: string;
+  /** The package for SOCKS, which Node's agents do not speak. */
+  readonly pathOfAgent: string | undefined;
 }
 
 /**
@@ -50,17 +53,21 @@ export function proxyOfEnvironment(): ArchiveProxy | undefined {
     throw new MaceKenError("MK_USAGE", "MACEKEN_ARCHIVE_PROXY is not the URL of a proxy", {
       remedy: "Write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT. The scheme may also be https or socks5.",
     });
-  return { url: new URL(given), pathOfAgent: pathOfPackage("proxy-agent", "MACEKEN_ARCHIVE_PROXY") };
+  const url = new URL(given);
+  const isSocks = url.protocol.startsWith("socks");
+  return { url, pathOfAgent: isSocks ? pathOfPackage("proxy-agent", "a SOCKS proxy") : undefined };
 }
 
 async function optionsFor({ url, pathOfAgent }: ArchiveProxy): Promise<S3ClientConfig> {
+  if (pathOfAgent === undefined) {
+    const options = { proxyEnv: { HTTP_PROXY: url.href, HTTPS_PROXY: url.href }, keepAlive: true };
+    const requestHandler = { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent(options) };
+    // With "Expect: 100-continue", older clients send a large upload through an agent of their own, past the proxy.
+    return { requestHandler, expectContinueHeader: false };
+  }
   const { ProxyAgent } = (await import(pathToFileURL(pathOfAgent).href)) as typeof import("proxy-agent");
-  const getProxyForUrl = (): string => url.href;
-  // Without TLS, the agent addresses only the first request of a connection to the proxy, so it must not reuse one.
-  const httpAgent = new ProxyAgent({ getProxyForUrl });
-  const httpsAgent = new ProxyAgent({ getProxyForUrl, keepAlive: true });
-  // That agent also garbles a request with "Expect: 100-continue", which the client adds to large uploads.
-  return { requestHandler: { httpAgent, httpsAgent }, expectContinueHeader: false };
+  const agent = new ProxyAgent({ getProxyForUrl: () => url.href, keepAlive: true });
+  return { requestHandler: { httpAgent: agent, httpsAgent: agent }, expectContinueHeader: false };
 }
 
 export async function loadS3(path: string, isDirectoryBucket: boolean, proxy?: ArchiveProxy): Promise<LoadedS3> {

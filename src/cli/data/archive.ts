@@ -47,7 +47,7 @@ export const command: CommandSpec = {
     "S3 and compatible stores need `npm install @aws-sdk/client-s3`. Region, credentials and address come from ~/.aws/config,",
     "or from AWS_REGION, AWS_PROFILE, AWS_ENDPOINT_URL_S3 and the like. The node must be allowed to list the bucket, to get and",
     "put objects, and with --keep-archive to delete them. Directory buckets work too.",
-    "For a proxy, `npm install proxy-agent` and set MACEKEN_ARCHIVE_PROXY=http://HOST:PORT; HTTPS_PROXY is not read. For a private",
+    "For a proxy, set MACEKEN_ARCHIVE_PROXY=http://HOST:PORT; HTTPS_PROXY is not read. For a private",
     "certificate authority, name its PEM file in NODE_EXTRA_CA_CERTS. Both apply to nodes and to commands.",
     "With Object Lock or versioning, deleted objects stay as old versions: add a lifecycle rule with NoncurrentVersionExpiration",
     "and ExpiredObjectDeleteMarker. If the store refuses to delete, the node reports it and continues to archive.",
