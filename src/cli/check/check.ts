@@ -88,7 +88,7 @@ export const command: CommandSpec = {
       type: "string",
       value: "DIR",
       multiple: true,
-      help: "start with the state of the node in this data directory; for apps with --deployed, take calls from its histories",
+      help: "start with the state in this data directory; for apps with --deployed, take calls from its histories",
     },
     deployed: {
       type: "string",

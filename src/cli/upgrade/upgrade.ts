@@ -42,7 +42,7 @@ export const command: CommandSpec = {
     `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
     "`who waits` says for each rebuilt list whose requests would wait, for how many keys, and how to avoid that.",
     "`classes` also counts objects that were removed from the state after the last snapshot.",
-    "`warnings` names likely problems that do not prevent the start, such as a parameter of an effect that has a new name. Use --strict in scripts.",
+    "`warnings` names likely problems that do not prevent the start, such as a renamed parameter. Use --strict in scripts.",
     "`gone awaits` names where a call of the running code could not go on, whether or not one waits there now.",
     "`schedules` names the periodic timers whose schedule has changed, in the code and in the data.",
     "Every sleeping key is woken on the copy, one at a time. `sleeping` names the keys that could not wake; if there are any,",
