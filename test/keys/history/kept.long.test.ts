@@ -34,9 +34,13 @@ function historyIn(directory: string, key: string): KeyHistory {
 }
 
 /** Starts the kept program, ships an order, and returns its new history. */
-async function shipIn(options: Parameters<typeof openShop>[1]): Promise<KeyHistory> {
+async function shipIn(options: Parameters<typeof openShop>[1], isRestored = false): Promise<KeyHistory> {
   await using shop = await openShop(ordersApp() as never, options);
-  for (const [key, history] of kept) assert.deepEqual(await shop.read(key), history);
+  for (const [key, history] of kept) {
+    const found = await shop.read(key);
+    const restore = isRestored ? [{ ...found.entries.at(-1), type: "restore" }] : [];
+    assert.deepEqual(found, { ...history, entries: [...history.entries, ...restore] });
+  }
   if (options?.archive !== undefined)
     await until("the archive has begun", () =>
       shop.notes.some(({ message }) => /every turn is archived/.test(message)),
@@ -79,7 +83,7 @@ test("a log in a database keeps histories", { skip }, async () => {
   const url = `${server.url}?copies=1`;
   try {
     await run("restore", "data", "shop", "--log", url);
-    const shipped = await shipIn({ log: url });
+    const shipped = await shipIn({ log: url }, true);
     await run("backup", "shop", "of-database", "--log", url);
     assert.deepEqual(historyIn("of-database", "orders/1"), shipped);
   } finally {
