@@ -90,7 +90,6 @@ for (const [name, options] of Object.entries({ alone: [], preloaded: ["-r", "./e
     assert.match(await start(), /changed$/);
     assert.equal(await start(), "");
     writeFiles(cwd, { "main.js": main.replace("version: 1", "version: 2") });
-    assert.equal(await start("enter"), "the app has another version\nnot held");
-    writeFiles(cwd, { "main.js": main.replace("version: 1", "version: 3"), "plain.js": "export default (id) => +id;" });
+    // The list's function calls a function of another file, so any deployment may have changed its rows.
     assert.equal(await start("enter"), "the app has another version\nheld");
   });

@@ -482,7 +482,7 @@ export function shopOf(version: number, program: Program, sleep: boolean) {
     all: globalList(0, 1),
   };
   Task.lists = listsOf(version, false);
-  return app({ version, ...(isUndivided && { parts: false }) })
+  return app({ version, failure: "answer", ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })
     .keyed("orgs/:org/items/:id", itemClass, { sleep, needsOwner: false })
