@@ -124,12 +124,22 @@ export function attributesOf(object: object, names: readonly string[], known: nu
     const { enumerable, writable, configurable, get, set } = Object.getOwnPropertyDescriptor(object, name)!;
     const isAccessor = get !== undefined || set !== undefined;
     if (isAccessor && !(name === "stack" && (object instanceof Error || get === stackGetter))) return undefined;
+    if (get === stackGetter) formatStack(object);
     const bits =
       ((enumerable ? 0 : hidden) | (writable || isAccessor ? 0 : readOnly) | (configurable ? 0 : fixed)) & ~known;
     any ||= bits !== 0;
     text += String(bits);
   }
   return any ? text : "";
+}
+
+/** The engine formats a stack when it is first read, which throws if the error's message cannot become a text. Such a stack is dropped. */
+function formatStack(error: object): void {
+  try {
+    Reflect.get(error, "stack");
+  } catch {
+    Reflect.set(error, "stack", undefined);
+  }
 }
 
 function descriptor(value: unknown, bits: number): PropertyDescriptor {
