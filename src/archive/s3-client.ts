@@ -58,16 +58,14 @@ export function proxyOfEnvironment(): ArchiveProxy | undefined {
   return { url, pathOfAgent: isSocks ? pathOfPackage("proxy-agent", "a SOCKS proxy") : undefined };
 }
 
-async function optionsFor({ url, pathOfAgent }: ArchiveProxy): Promise<S3ClientConfig> {
+async function agentsFor({ url, pathOfAgent }: ArchiveProxy): Promise<{ httpAgent: HttpAgent; httpsAgent: HttpAgent }> {
   if (pathOfAgent === undefined) {
     const options = { proxyEnv: { HTTP_PROXY: url.href, HTTPS_PROXY: url.href }, keepAlive: true };
-    const requestHandler = { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent(options) };
-    // With "Expect: 100-continue", older clients send a large upload through an agent of their own, past the proxy.
-    return { requestHandler, expectContinueHeader: false };
+    return { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent(options) };
   }
   const { ProxyAgent } = (await import(pathToFileURL(pathOfAgent).href)) as typeof import("proxy-agent");
   const agent = new ProxyAgent({ getProxyForUrl: () => url.href, keepAlive: true });
-  return { requestHandler: { httpAgent: agent, httpsAgent: agent }, expectContinueHeader: false };
+  return { httpAgent: agent, httpsAgent: agent };
 }
 
 export async function loadS3(path: string, isDirectoryBucket: boolean, proxy?: ArchiveProxy): Promise<LoadedS3> {
@@ -88,7 +86,8 @@ export async function loadS3(path: string, isDirectoryBucket: boolean, proxy?: A
     forcePathStyle: hasAddress && !isDirectoryBucket,
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
-    ...(proxy && (await optionsFor(proxy))),
+    // For an upload with "Expect: 100-continue", the SDK may use an agent of its own, which would bypass the proxy.
+    ...(proxy && { requestHandler: await agentsFor(proxy), expectContinueHeader: false }),
   };
   return { s3, client: new s3.S3Client(options) };
 }

@@ -51,7 +51,7 @@ export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
   /**
    * By the number of an `await`: the fields that its expression uses. `~` marks one that is not needed after the await,
-   * and `!` one that no frame has there. Absent in code that an earlier release has compiled.
+   * and `!` one that no frame has there.
    */
   readonly operands?: Readonly<Record<number, readonly string[]>>;
   /** The awaits whose error a block of the function may end. */

@@ -1,6 +1,6 @@
 /**
  * Pairs the awaits of two versions of a function, where it is certain which is which. Awaits with the same expression
- * are paired first, and then those that make the same call with other arguments. Equal awaits are told apart by the
+ * are paired first, and then those that make the same call with other arguments. Equal awaits are distinguished by the
  * statements around them, by the conditions that lead to them, or by their order if they run one after the other.
  */
 import {
