@@ -138,6 +138,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "throttled",
     "turn-context",
     "type-check",
+    "natural-order",
     "words",
   ],
   turn: [
