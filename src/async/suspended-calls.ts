@@ -166,11 +166,13 @@ export function titleOfFrame(frame: object): string {
  * named `$1`, `$2` and so on. Temporaries (`$t1`) are left out, and the suffix of a renamed variable (`name$1`) is
  * removed.
  */
-function localsOf(frame: object): Record<string, unknown> {
+export function localsOf(frame: object): Record<string, unknown> {
   const locals: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(frame)) {
-    if (value === undefined || value === frame || frameFields.has(name)) continue;
-    if (/^\$(?:\d+_)?\d+$/.test(name)) Object.assign(locals, value);
+  for (const name of Object.keys(frame)) {
+    const value = frameFields.has(name) ? undefined : (frame as typeof locals)[name];
+    if (value === undefined || value === frame) continue;
+    if (!name.includes("$")) locals[name] = value;
+    else if (/^\$(?:\d+_)?\d+$/.test(name)) Object.assign(locals, value);
     else if (!/^\$(?:\d+_)?t\d+$/.test(name)) locals[name.replace(/\$\d+$/, "")] = value;
   }
   return locals;

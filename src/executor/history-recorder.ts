@@ -239,7 +239,7 @@ export class HistoryRecorder {
     const effect = input.kind === "effect" ? state.effects.get(input.key) : undefined;
     if (effect !== undefined) draft.noteEffect(key, effect);
     const promise = replies.promiseSettledBy(input);
-    if (promise !== undefined) key.learnFromWaiters(promise, (state.suspended?.size ?? 0) > 0);
+    if (promise !== undefined) key.learnFromWaiters(promise);
   }
 
   #noteOutcome(draft: HistoryDraft, key: KeyDraft, input: TurnInput, outcome: Outcome<unknown>): void {

@@ -4,7 +4,7 @@
  * executor/history-recorder.ts opens the first, and stores the draft.
  */
 import type { DurablePromise } from "../../async/durable-promise.ts";
-import { describeFrame, isFrame } from "../../async/suspended-calls.ts";
+import { isFrame, localsOf } from "../../async/suspended-calls.ts";
 import { waitersAbove } from "../../async/wanted-outcomes.ts";
 import { callsIn } from "../../base/error.ts";
 import { type Outcome, Rejection } from "../../base/rejection.ts";
@@ -18,7 +18,7 @@ import {
   type RequestMessage,
 } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
-import { callsAbove } from "../state/suspended-call.ts";
+import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { FieldSnapshot } from "./field-snapshot.ts";
 import { type HistoryRow, type HistoryRowType, rowFlag, rowLayouts } from "./history-rows.ts";
 import type { HistoryRules, Subject } from "./history-rules.ts";
@@ -146,15 +146,21 @@ export class KeyDraft {
   continues(method: string, args: unknown): void {
     const subject = this.member(method);
     this.hidesChanges ||= isHidden(subject);
-    this.secrets.copyInput(subject, args);
+    this.secrets.searchInput(subject, args);
   }
 
   /** Looks for secrets in the variables of the functions that wait for the promise, and in the arguments of their handlers. */
-  learnFromWaiters(promise: DurablePromise, hasHandlers: boolean): void {
-    for (const waiter of waitersAbove(promise))
-      for (const [name, value] of Object.entries(isFrame(waiter) ? describeFrame(waiter).locals : {}))
-        this.secrets.copyValue(this.member(name), value);
-    if (hasHandlers) for (const { what, args } of callsAbove(promise)) this.continues(splitHandler(what).method, args);
+  learnFromWaiters(promise: DurablePromise): void {
+    let needsHandlers = false;
+    for (const waiter of waitersAbove(promise)) {
+      const locals = isFrame(waiter) ? localsOf(waiter) : {};
+      for (const name of Object.keys(locals)) this.secrets.searchValue(this.member(name), locals[name]);
+      // This walk ends at a function whose code is gone, and a handler may be above it.
+      if (!(waiter instanceof SuspendedCall)) needsHandlers ||= waiter.passesTo === undefined;
+      else needsHandlers ||= waiter.args !== undefined || isHidden(this.member(splitHandler(waiter.what).method));
+    }
+    if (needsHandlers)
+      for (const { what, args } of callsAbove(promise)) this.continues(splitHandler(what).method, args);
   }
 
   /** Adds the changes, and masks the secrets in all rows. Call it once, when the turn's code has run. */
@@ -275,8 +281,13 @@ export class HistoryDraft {
     if (effect !== undefined) key.effects.push(effect);
     const { id, name, to: callee } = stepOfReply(reply);
     const to = callee === undefined || callee.includes("/") ? callee : `${this.#turn.ownNode}/${callee}`;
-    const copy = (): Copy => key.secrets.copyArguments(this.#subjectOf(key, { name, to }), args);
-    if (to === undefined) return key.add("effect", [id, name], copy);
+    const subject = this.#subjectOf(key, { name, to });
+    const copy = (): Copy => key.secrets.copyArguments(subject, args);
+    if (to === undefined) {
+      key.add("effect", [id, name], copy);
+      if (effect && key.secrets.isEmpty && !key.isCut && !isHidden(subject)) this.#rules.harmless.set(effect, key.name);
+      return;
+    }
     key.add("call", [id, name, to], copy);
     key.replies.push(reply);
   }
@@ -311,9 +322,10 @@ export class HistoryDraft {
   }
 
   /** The turn's input is about this effect, whose error may quote its arguments. */
-  noteEffect(key: KeyDraft, { name, args, secrets = [] }: EffectState): void {
+  noteEffect(key: KeyDraft, effect: EffectState): void {
+    const { name, args, secrets = [] } = effect;
     key.secrets.learn(secrets);
-    key.secrets.copyInput(this.#subjectOf(key, { name }), args);
+    if (this.#rules.harmless.get(effect) !== key.name) key.secrets.searchInput(this.#subjectOf(key, { name }), args);
   }
 
   #subjectOf(key: KeyDraft, { name, to }: { readonly name: string; readonly to?: string | undefined }): Subject {

@@ -26,9 +26,13 @@ interface OwnerRules {
 
 export class HistoryRules {
   readonly kinds: Kinds;
+  /** The effects in whose arguments these rules have found no secret, each with the key that has asked for it. */
+  readonly harmless = new WeakMap<object, string>();
   readonly #owners: ReadonlyMap<string, OwnerRules>;
   readonly #effects: ReadonlyMap<string, readonly string[]>;
   readonly #unknownOwner = rulesOf({ methods: {} });
+  /** A turn asks many times for the rules of one key, and finding them parses its name. */
+  #last = { key: "", rules: this.#unknownOwner };
 
   /** The outline is missing if a release before 0.9.0 has last run a stopped node. */
   constructor(kinds: Kinds, outline: HistoryOutline | undefined) {
@@ -67,8 +71,13 @@ export class HistoryRules {
     return { name, hides: (step, path) => hides(step, path) || callees.some(({ declares }) => declares(step, path)) };
   }
 
-  #ownerOf(name: string): OwnerRules {
-    return this.#owners.get(ownerInOutline(this.kinds.kindOf(name) ?? name)) ?? this.#unknownOwner;
+  #ownerOf(key: string): OwnerRules {
+    if (key !== this.#last.key)
+      this.#last = {
+        key,
+        rules: this.#owners.get(ownerInOutline(this.kinds.kindOf(key) ?? key)) ?? this.#unknownOwner,
+      };
+    return this.#last.rules;
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { type HistoryRow, rowLayouts, typeOfRow } from "./history-rows.ts";
 import type { Subject } from "./history-rules.ts";
-import { BoundedCopy, hiddenText, searchValue } from "./history-values.ts";
+import { BoundedCopy, hiddenText, mayHaveHidden, searchValue } from "./history-values.ts";
 
 /** One value adds at most a quarter of them, so that it does not push out those of the others. */
 const maxSecrets = 128;
@@ -31,6 +31,10 @@ export function isHidden({ name, hides }: Subject): boolean {
 export class Secrets {
   readonly #texts: string[] = [];
 
+  get isEmpty(): boolean {
+    return this.#texts.length === 0;
+  }
+
   /** The arguments of a message or a timer. */
   copyInput(subject: Subject, args: unknown): Copy {
     if (isHidden(subject) && Array.isArray(args)) this.learn(args.slice(0, maxTextsInValue));
@@ -46,6 +50,16 @@ export class Secrets {
     if (!isSecret) return this.#copy(subject, value);
     this.learn([value]);
     return hiddenCopy;
+  }
+
+  /** These two learn what a copy would. They make one only if the value may have a hidden name. */
+  searchInput(subject: Subject, args: unknown): void {
+    const { name, hides, parameters = [] } = subject;
+    if (isHidden(subject) || mayHaveHidden(args, hides, name, parameters)) this.copyInput(subject, args);
+  }
+
+  searchValue(subject: Subject, value: unknown): void {
+    if (isHidden(subject) || mayHaveHidden(value, subject.hides, subject.name)) this.copyValue(subject, value);
   }
 
   /** Takes the texts that were hidden so far out of all that follows the row's fields, and out of the path of a change. */
@@ -92,6 +106,7 @@ export class Secrets {
 
   /** Remembers the texts in these values as secrets. The oldest are forgotten first, and of one call's texts, the last. */
   learn(values: readonly unknown[]): void {
+    if (values.length === 0) return;
     const texts = new Set(values.flatMap((value) => textsIn(value).slice(0, maxTextsInValue)));
     const secrets = [...texts].filter((text) => !commonText.test(text) && text !== hiddenText);
     for (const text of secrets.slice(0, maxSecrets / 4).reverse()) {

@@ -220,6 +220,28 @@ function nameOfArgument(parameters: readonly string[], at: number): string {
   return (name?.startsWith("...") ? name.slice("...".length) : parameters[at]) || String(at);
 }
 
+/** False if neither a copy nor a search would find a hidden member. It copies nothing, and gives up on a large value. */
+export function mayHaveHidden(root: unknown, hides: Hides, rootPath: string, parameters?: readonly string[]): boolean {
+  let left = maxMembers;
+  const walk = (value: unknown, path: string, depth: number): boolean => {
+    const members = typeof value === "object" && value !== null ? firstMembers(value) : undefined;
+    if (typeof members !== "object") return false;
+    const { names, values } = members;
+    left -= values.length;
+    if (left < 0 || depth === maxDepth) return true;
+    return values.some((member, at) => {
+      const argument = depth === 0 && parameters ? nameOfArgument(parameters, at) : undefined;
+      const name = names === undefined ? (argument ?? nameInList(values, at, path, hides)) : names[at];
+      return typeof name !== "string" || hides(name, `${path}.${name}`) || walk(member, `${path}.${name}`, depth + 1);
+    });
+  };
+  try {
+    return walk(root, rootPath, 0);
+  } catch {
+    return true; // As in a copy, a getter may throw.
+  }
+}
+
 type Found = Record<"hidden" | "leaves", unknown[]>;
 
 /**

@@ -90,7 +90,7 @@ export function redoStep(turn: ActiveTurn, step: WaitingStep, mayHaveRun: boolea
     ([name, kept]) => [name, typeof kept === "number" ? step.args[kept] : kept] as const,
   );
   const key = history?.keys.get(history.receiver ?? "");
-  key?.learnFromWaiters(reply.promise!, true);
+  key?.learnFromWaiters(reply.promise!);
   if (key !== undefined && old !== undefined) history!.noteEffect(key, old);
   if (step.letters.length > 0) expectAnswersAbove(state, reply.promise!);
   withdraw(turn, step);

@@ -6,9 +6,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoginRow, Logins } from "#maceken/better-auth/better-auth.js";
 import { app, direct, effect, type KindOptions, ref, Rejection, Service } from "#maceken/index.js";
+import { nodeInternals } from "#maceken/node/node.js";
 import { HistoryRules } from "#maceken/turn/history/history-rules.js";
 import { isHidden } from "#maceken/turn/history/history-secrets.js";
+import { BoundedCopy, type Hides, mayHaveHidden, searchValue } from "#maceken/turn/history/history-values.js";
 import { historyOutlineOf } from "#maceken/turn/state/code-outline.js";
+import fc from "../../lib/fast-check.ts";
 import { Folder } from "../../lib/harness.ts";
 import { started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
@@ -40,7 +43,7 @@ class Vault extends Service {
 }
 
 const names =
-  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater register".split(
+  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater register go unrecorded rotate".split(
     " ",
   );
 
@@ -49,6 +52,9 @@ class Account extends Service<typeof effects> {
   value: unknown;
   email = "";
   apiKey = "";
+  box: { inner: object[] } = { inner: [] };
+  fieldName = "";
+  gate: { resolve(): void } | undefined;
   readonly sessions = new Map<string, string>();
 
   constructor(_id: string) {
@@ -111,6 +117,23 @@ class Account extends Service<typeof effects> {
   async remember(text: string) {
     await this.turn.sleep(1);
     this.sessions.set(text, "ann");
+  }
+  go() {
+    this.gate!.resolve();
+  }
+  /** The variable gets its secret while the call waits, and no field has it when the call goes on. */
+  async unrecorded(fieldName: string) {
+    const { box } = this;
+    this.fieldName = fieldName;
+    await this.turn.outside("post", "first");
+    const gate = this.turn.event();
+    this.gate = gate;
+    await gate;
+    await this.turn.outside("post", `it is ${Object.values(box.inner[0]!)}`);
+  }
+  rotate() {
+    this.box.inner.push({ [this.fieldName]: secret });
+    this.box = { inner: [] };
   }
   countTokens(inputTokens: number) {
     this.value = { inputTokens };
@@ -280,6 +303,62 @@ test("a later `hide` applies to older entries, also in a stopped node, and `show
   const { stdout } = await folder.run("history", "shop", "accounts/1");
   assert.match(stdout, /signUp\("ann", "\[hidden\]"\)/);
   assert.doesNotMatch(stdout, /XX/);
+});
+
+for (const [between, fieldName] of [
+  ["nothing", "apiKey"],
+  ["sleep", "apiKey"],
+  ["a restart", "apiKey"],
+  ["a longer `hide`", "iban"],
+] as const)
+  test(`a variable that gets a secret from no recorded source is masked, with ${between} before its call goes on`, async () => {
+    const data = `${new Folder().path}/shop`;
+    let run = await open({}, data);
+    run
+      .account("1")
+      .unrecorded(fieldName)
+      .catch(() => {});
+    await until("the call waits", async () => (await run.text("1")).includes("wait event"));
+    await run.account("1").rotate();
+    if (between === "sleep") {
+      const { view } = nodeInternals(run.node).kernel;
+      Object.assign(view.options, { sleepsNow: () => true });
+      await run.account("2").save(1);
+      await until("the key sleeps", () => !view.state.keyed!.has("accounts.--1"));
+    } else if (between !== "nothing") {
+      await run.node.stop();
+      run = await open({ hide: ["iban"] }, data);
+    }
+    await run.account("1").go();
+    await until("the call has gone on", async () => (await run.text("1")).includes("it is"));
+    assert.match(await run.text("1"), /effect post \["it is \[hidden\]"\]/);
+    await run.node.stop();
+  });
+
+test("the walk that spares a copy overlooks no hidden member", () => {
+  const hides: Hides = (name, path) => name === "pin" || path.endsWith(".a.0.b");
+  const name = fc.constantFrom("a", "b", "c", "pin");
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 4 },
+      fc.oneof(name, fc.integer(), fc.constant("x".repeat(600))),
+      fc.array(tie("value"), { maxLength: 3 }),
+      fc.dictionary(name, tie("value"), { maxKeys: 2, noNullPrototype: true }),
+      fc.array(fc.tuple(tie("value"), tie("value")), { maxLength: 2 }).map((pairs) => new Map(pairs)),
+      fc.array(tie("value"), { maxLength: 2 }).map((items) => new Set(items)),
+    ),
+  }));
+  let spared = 0;
+  fc.assert(
+    fc.property(fc.array(value, { maxLength: 3 }), fc.option(fc.array(name), { nil: undefined }), (args, names) => {
+      if (mayHaveHidden(args, hides, "m", names)) return;
+      spared++;
+      assert.deepEqual(new BoundedCopy(args, hides, "m", names).hidden, []);
+      assert.deepEqual(searchValue(args, hides, "m", names).hidden, []);
+    }),
+    { numRuns: 3_000 },
+  );
+  assert.ok(spared > 300, `${spared}`);
 });
 
 test("a secret is not stored in a history", async () => {
