@@ -1,39 +1,10 @@
 /** The page's HTTP client, which sends commands to the node. */
-import type { DashboardRequest } from "../node/operators/dashboard-data.ts";
-import type { RedoChoice } from "../node/operators/redo-command.ts";
-import type { WorkFilter } from "../observe/state/work-filter.ts";
+import type { ControlRequest } from "../node/operators/command-table.ts";
+import type { DashboardRequest } from "../node/operators/dashboard-commands.ts";
 import { tokenAt } from "./tokens.ts";
 
-/** The commands of the command line that the page uses (node/operators/command-table.ts). */
-export type Command =
-  | {
-      readonly command: "inspect";
-      readonly path: string;
-      readonly service: string | undefined;
-      readonly depth: number;
-      readonly items: number;
-      readonly skip: number;
-      readonly pending: false;
-      readonly turn?: number;
-      /** Overrides the part that the view shows. */
-      readonly part?: number;
-    }
-  | {
-      readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
-      readonly after?: number;
-      readonly afterKey?: string;
-      readonly filter?: WorkFilter | undefined;
-    }
-  | { readonly command: "effects pause" | "effects resume"; readonly names: readonly string[] }
-  | { readonly command: "dead retry" | "dead drop" | "effects retry" | "effects drop"; readonly ids: readonly number[] }
-  | { readonly command: "history"; readonly key: string; readonly before: string | undefined }
-  | { readonly command: "path check"; readonly path: string }
-  | { readonly command: "backlog" }
-  | { readonly command: "frames cancel"; readonly id: number | string }
-  | ({ readonly command: "calls redo" } & RedoChoice)
-  | { readonly command: "peers forget"; readonly peer: string };
-
-export type Question = DashboardRequest | Command;
+/** `part` overrides the part that the view shows. */
+export type Question = (DashboardRequest | ControlRequest) & { readonly part?: number | undefined };
 
 interface ErrorBody {
   readonly code: string;
@@ -72,36 +43,32 @@ export function ownDashboard(): { readonly address: string; readonly token?: str
 /** In a node with parts: the part that the current view shows. All requests are sent to it. */
 export const viewed: { part: number | undefined } = { part: undefined };
 
-/** With null as `part`, the link names no part. */
-export function linkToView(
-  view: string,
-  query: Readonly<Record<string, string>> = {},
-  part: number | null | undefined = viewed.part,
-): string {
-  const text = String(
-    new URLSearchParams({ ...query, ...(part === undefined || part === null ? {} : { part: String(part) }) }),
-  );
+export type Query = Readonly<Record<string, string | number | undefined>>;
+
+/** Leaves out the fields that are undefined. With null as `part`, the link names no part. */
+export function linkToView(view: string, query: Query = {}, part: number | null | undefined = viewed.part): string {
+  const fields = Object.entries({ ...query, part: part ?? undefined }).filter(([, value]) => value !== undefined);
+  const text = String(new URLSearchParams(fields as string[][]));
   return text === "" ? `#${view}` : `#${view}?${text}`;
 }
 
-/** Errors: AnsweredError, or TypeError if the node cannot be reached. */
+/** When the last request that the node has answered was sent. */
+export const answered = { sentAtMs: 0 };
+
+/** Errors: AnsweredError, or another error if the node cannot be reached, also behind a proxy. */
 export async function askNode<T>(question: Question): Promise<T> {
   const token = tokenAt(address);
-  const route = question.command === "history" ? "/history?own" : "/ask";
-  const response = await fetch(address + route, {
+  const sentAtMs = Date.now();
+  const response = await fetch(address + (question.command === "history" ? "/history?own" : "/ask"), {
     method: "POST",
-    headers: {
-      "content-type": "application/json",
-      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-    },
-    body: JSON.stringify({ part: viewed.part, ...question }),
+    headers: { "content-type": "application/json", ...(token && { authorization: `Bearer ${token}` }) },
+    body: JSON.stringify({ ...question, part: question.part ?? viewed.part }),
   });
-  const answer = (await response.json().catch(() => undefined)) as unknown;
-  if (response.ok && answer !== undefined) return answer as T;
+  const answer = (await response.json().catch(() => undefined)) as (T & ErrorBody) | undefined;
+  if (answer === undefined && response.status >= 500) throw new Error("a proxy cannot reach the node");
+  answered.sentAtMs = sentAtMs;
+  if (response.ok && answer !== undefined) return answer;
   throw new AnsweredError(
-    (answer as ErrorBody | undefined) ?? {
-      code: "",
-      message: `the answer has status ${response.status} and is not from a node`,
-    },
+    answer ?? { code: "", message: `the answer has status ${response.status} and is not from a node` },
   );
 }

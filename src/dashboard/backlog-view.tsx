@@ -1,11 +1,9 @@
 /** The view of the work that waits in the whole node, by sort of input, by queue and by owner. */
 import { formatWaitReasons } from "../observe/format/wait-reasons.ts";
 import type { BacklogReport, QueueReport } from "../observe/state/backlog.ts";
-import { ErrorMessage, Table } from "./components.tsx";
+import { Status, Table } from "./components.tsx";
 import { bytesText, figure, shown, spanText } from "./format.ts";
 import { useAnswer } from "./use-answer.ts";
-
-const everyMs = 5_000;
 
 /** `Table` labels the cells that are direct children of a row, so this is no component. */
 function row(name: string, { count, oldestMs, waitsFor }: Omit<QueueReport, "queue">, detail: string) {
@@ -23,28 +21,26 @@ function row(name: string, { count, oldestMs, waitsFor }: Omit<QueueReport, "que
 }
 
 export function BacklogView() {
-  const { answer, error } = useAnswer<BacklogReport>({ command: "backlog" }, everyMs, true);
+  const asked = useAnswer<BacklogReport>({ command: "backlog" });
+  const { answer } = asked;
   const heads = [" Count", " Oldest", "Wait for"];
   const inputs = answer?.inputs ?? [];
   return (
     <>
       <h2>Backlog</h2>
-      <ErrorMessage error={error} />
-      {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
+      <Status asked={asked} />
       {answer?.queues.length === 0 && inputs.length === 0 && <p>Nothing waits.</p>}
-      {inputs.length > 0 && (
-        <Table name="Inputs" heads={["Input", " Count", "Wait for"]}>
-          {inputs.map(({ input, reason, count }) => (
-            <tr key={`${input} ${reason}`}>
-              <th scope="row" class="what">
-                <code>{shown(input)}</code>
-              </th>
-              <td class="number">{figure(count)}</td>
-              <td>{formatWaitReasons([reason])}</td>
-            </tr>
-          ))}
-        </Table>
-      )}
+      <Table name="Inputs" heads={["Input", " Count", "Wait for"]}>
+        {inputs.map(({ input, reason, count }) => (
+          <tr key={`${input} ${reason}`}>
+            <th scope="row" class="what">
+              <code>{shown(input)}</code>
+            </th>
+            <td class="number">{figure(count)}</td>
+            <td>{formatWaitReasons([reason])}</td>
+          </tr>
+        ))}
+      </Table>
       {answer !== undefined && answer.queues.length > 0 && (
         <>
           <Table name="Queues" heads={["Queue", ...heads]}>

@@ -1,14 +1,17 @@
-/** Components that several views share: tables, errors, and buttons that ask before an irreversible action. */
+/** Components that several views share: tables, forms, errors, and buttons that ask before an irreversible action. */
 import { cloneElement, toChildArray, type ComponentChildren, type RefObject, type VNode } from "preact";
-import { useEffect, useId, useRef, useState } from "preact/hooks";
-import { askNode, AnsweredError, type Command } from "./ask.ts";
+import { useEffect, useId, useRef } from "preact/hooks";
+import { askNode, AnsweredError, type Question } from "./ask.ts";
 import { announce } from "./announce.ts";
+import { shown, spanText } from "./format.ts";
+import { type Asked, useAction } from "./use-answer.ts";
 
 export function ErrorMessage({ error }: { readonly error: Error | undefined }) {
-  const { message, remedy } =
-    error instanceof AnsweredError ? error : { message: "The node does not answer.", remedy: "" };
+  const isAnswered = error instanceof AnsweredError;
+  const { message, remedy } = isAnswered ? error : { message: "The node does not answer.", remedy: "" };
   useEffect(() => {
-    if (error !== undefined) announce(`${message} ${remedy}`);
+    // A page with views announces a silent node by itself.
+    if (error && (isAnswered || document.querySelector("header nav") === null)) announce(`${message} ${remedy}`);
   }, [error === undefined, message]);
   if (error === undefined) return null;
   return (
@@ -19,14 +22,78 @@ export function ErrorMessage({ error }: { readonly error: Error | undefined }) {
   );
 }
 
-/** An inactive button uses `aria-disabled`, because `disabled` would take the focus away from it. */
-export function Button({
-  isDisabled = false,
-  isIrreversible = false,
-  about,
-  onClick,
-  children,
-}: {
+/** Says why an answer is missing, old or incomplete. */
+export function Status({ asked: { answer, error, ageMs } }: { readonly asked: Asked<object> }) {
+  const { gaps = [] } = (answer ?? {}) as { readonly gaps?: readonly string[] };
+  if (error !== undefined) return <ErrorMessage error={error} />;
+  if (answer === undefined) return <p class="soft">Reading …</p>;
+  const late = ageMs < 12_000 ? [] : [`This was read ${spanText(ageMs)} ago, because the node is slow to answer.`];
+  return [...late, ...gaps].map((text, i) => (
+    <p key={i} class="trouble">
+      {shown(text)}
+    </p>
+  ));
+}
+
+/** The text of a form's field, without the spaces around it. */
+export function fieldOf({ target }: SubmitEvent, name: string): string {
+  return String(new FormData(target as HTMLFormElement).get(name)).trim();
+}
+
+interface SearchFormProps {
+  readonly title: string;
+  readonly name?: string;
+  readonly button?: string;
+  readonly value: string | undefined;
+  search(text: string): void;
+}
+
+export function SearchForm({ title, name = "text", button = "Search", value = "", search }: SearchFormProps) {
+  return (
+    <search>
+      <form class="find" onSubmit={(event) => search(fieldOf(event, name))}>
+        <label>
+          {title} <input key={location.hash} type="search" name={name} defaultValue={value} spellcheck={false} />
+        </label>
+        <button type="submit">{button}</button>
+      </form>
+    </search>
+  );
+}
+
+interface PagerProps {
+  readonly steps: Readonly<Record<string, (() => void) | false | undefined>>;
+  readonly isFixed?: boolean;
+  readonly isEmpty?: boolean;
+  readonly children?: ComponentChildren;
+}
+
+/**
+ * Buttons that turn pages. A step without a function is inactive. `isFixed` keeps them at the bottom of the window,
+ * where no page moves them. With `isEmpty`, the first step is taken at once, because the page has lost its rows.
+ */
+export function Pager({ steps, isFixed = true, isEmpty = false, children }: PagerProps) {
+  const [back] = Object.values(steps);
+  useEffect(() => {
+    if (isEmpty && back) back();
+  }, [isEmpty]);
+  const turn = (step: () => void): void => {
+    step();
+    if (isFixed) scrollTo(0, 0);
+  };
+  return (
+    <p class={isFixed ? "pages fixed" : "pages"}>
+      {Object.entries(steps).map(([label, step]) => (
+        <Button key={label} isDisabled={!step} onClick={() => step && turn(step)}>
+          {label}
+        </Button>
+      ))}
+      {children}
+    </p>
+  );
+}
+
+interface ButtonProps {
   readonly isDisabled?: boolean;
   /** The action is irreversible. */
   readonly isIrreversible?: boolean;
@@ -34,7 +101,10 @@ export function Button({
   readonly about?: string;
   onClick(): void;
   readonly children: ComponentChildren;
-}) {
+}
+
+/** An inactive button uses `aria-disabled`, because `disabled` would take the focus away from it. */
+export function Button({ isDisabled = false, isIrreversible = false, about, onClick, children }: ButtonProps) {
   return (
     <button
       type="button"
@@ -50,23 +120,41 @@ export function Button({
   );
 }
 
-/**
- * `heads`: the titles of the columns; those that begin with a blank hold numbers, and an empty one buttons. `children`: a `tr` for
- * each row. On a phone the cells of a row are below each other, and each number has its title beside it.
- */
-export function Table({
-  name,
-  heads,
-  children,
-}: {
+type Row = VNode<{ readonly children: ComponentChildren }>;
+
+/** A pointer that rests on a busy table does not keep more rows than this. */
+const maxHeldRows = 200;
+
+interface TableProps {
   readonly name: string;
   readonly heads: readonly string[];
+  readonly none?: ComponentChildren;
+  readonly running?: readonly unknown[];
   readonly children: ComponentChildren;
-}) {
-  const rows = toChildArray(children) as VNode<{ readonly children: ComponentChildren }>[];
+}
+
+/**
+ * `heads`: the titles of the columns; those that begin with a blank hold numbers, and an empty one buttons. `children`: a `tr` with a
+ * key for each row. On a phone the cells of a row are below each other, and each number has its title beside it.
+ *
+ * While the pointer is on a table with buttons, its rows keep their positions: new ones are added at the end, and
+ * those that are gone are marked. The rows whose keys are in `running` stay in any case. `none` stands for an empty table.
+ */
+export function Table({ name, heads, none, running = [], children }: TableProps) {
+  const area = useRef<HTMLDivElement>(null);
+  const rows = useRef<readonly Row[]>([]);
+  const hasButtons = heads.includes("");
+  const present = new Map((toChildArray(children) as Row[]).map((row) => [row.key, row]));
+  const isHeld =
+    hasButtons && rows.current.length < maxHeldRows && area.current?.matches(":hover, :has(:popover-open)");
+  const staying = rows.current.filter(
+    ({ key }) => isHeld || running.includes(key) || (running.length > 0 && present.has(key)),
+  );
+  rows.current = [...new Map([...staying.map((row) => [row.key, row] as const), ...present]).values()];
+  if (rows.current.length === 0) return none && <p>{none}</p>;
   return (
     // A scrollable area must be reachable by keyboard, either through its buttons or itself.
-    <div class="table" tabIndex={heads.includes("") ? undefined : 0}>
+    <div class="table" ref={area} tabIndex={hasButtons ? undefined : 0}>
       <table aria-label={name}>
         <thead>
           <tr>
@@ -78,13 +166,14 @@ export function Table({
           </tr>
         </thead>
         <tbody>
-          {rows.map((row) => {
-            const cells = toChildArray(row.props.children) as VNode<{ "data-title"?: string }>[];
-            return cloneElement(
-              row,
-              {},
-              cells.map((cell, i) => cloneElement(cell, { "data-title": heads[i]!.trim() })),
+          {rows.current.map((row) => {
+            const state = present.has(row.key) ? "" : running.includes(row.key) ? "running" : "gone";
+            const cells = (toChildArray(row.props.children) as VNode[]).map((cell, i) =>
+              state && heads[i] === ""
+                ? cloneElement(cell, {}, <span class="mark">{state}</span>)
+                : cloneElement(cell, { "data-title": heads[i]!.trim() }),
             );
+            return cloneElement(row, { class: state }, cells);
           })}
         </tbody>
       </table>
@@ -98,21 +187,18 @@ export function openPopup({ current }: RefObject<HTMLDialogElement | null>): voi
   current!.querySelector<HTMLElement>("input, button")!.focus();
 }
 
-/**
- * A dialog over the page, which closes on Escape or when it loses the focus. It is not modal, because a modal dialog
- * hides the page from screen readers, and Orca then fails to announce the dialog.
- */
-export function Popup({
-  dialogRef,
-  title,
-  text,
-  children,
-}: {
+interface PopupProps {
   readonly dialogRef: RefObject<HTMLDialogElement | null>;
   readonly title: string;
   readonly text?: string;
   readonly children: ComponentChildren;
-}) {
+}
+
+/**
+ * A dialog over the page, which closes on Escape or when it loses the focus. It is not modal, because a modal dialog
+ * hides the page from screen readers, and Orca then fails to announce the dialog.
+ */
+export function Popup({ dialogRef, title, text, children }: PopupProps) {
   const id = useId();
   return (
     <dialog
@@ -131,9 +217,21 @@ export function Popup({
   );
 }
 
+/** The buttons of a `Popup` that asks before an irreversible action. Both close it. */
+export function Answers({ label, confirm }: { readonly label: string; confirm(): void }) {
+  return (
+    <form class="answers" onSubmit={({ currentTarget }) => currentTarget.closest("dialog")!.hidePopover()}>
+      <button type="submit">Leave it</button>
+      <button type="submit" class="grave" onClick={confirm}>
+        {label}
+      </button>
+    </form>
+  );
+}
+
 export interface OperatorAction {
   readonly label: string;
-  readonly command: Command;
+  readonly command: Question;
   /** The consequences of an irreversible action, which the operator must confirm. */
   readonly warning?: string;
   /** The object of the action, such as `letter 17`. */
@@ -145,18 +243,12 @@ export interface OperatorAction {
 /** `done` reloads the view after the action. */
 export function ActionButton({ action, done }: { readonly action: OperatorAction; done(): Promise<void> }) {
   const popup = useRef<HTMLDialogElement>(null);
-  const [error, setError] = useState<Error>();
-  const [isBusy, setBusy] = useState(false);
+  const { isBusy, error, run } = useAction();
   const { label, about, warning, command, result } = action;
   const act = async (): Promise<void> => {
-    popup.current?.hidePopover();
-    setBusy(true);
-    setError(undefined);
-    await askNode(command).then(() => {
-      announce(result);
-      return done();
-    }, setError);
-    setBusy(false);
+    await askNode(command);
+    announce(result);
+    await done();
   };
   return (
     <>
@@ -164,19 +256,14 @@ export function ActionButton({ action, done }: { readonly action: OperatorAction
         about={`${label} ${about}`}
         isDisabled={isBusy}
         isIrreversible={warning !== undefined}
-        onClick={() => (warning === undefined ? void act() : openPopup(popup))}
+        onClick={() => (warning === undefined ? run(act) : openPopup(popup))}
       >
         {label}
         {warning !== undefined && "…"}
       </Button>
       {warning !== undefined && (
         <Popup dialogRef={popup} title={`${label} ${about}?`} text={warning}>
-          <p class="answers">
-            <Button onClick={() => popup.current!.hidePopover()}>Leave it</Button>
-            <Button isIrreversible onClick={() => void act()}>
-              {label}
-            </Button>
-          </p>
+          <Answers label={label} confirm={() => run(act)} />
         </Popup>
       )}
       <ErrorMessage error={error} />

@@ -3,31 +3,36 @@
  * and the browser's history lead back to the same rows.
  */
 import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
+import { formatName } from "../base/service-key.ts";
+import { typedSegments } from "../observe/format/typed-keys.ts";
 import type { ListTable, OfParts, Overview } from "../node/operators/dashboard-data.ts";
 import { formatListState } from "../observe/format/list-state.ts";
 import type { View } from "../observe/format/view.ts";
 import type { KindFigures } from "../observe/state/key-figures.ts";
-import type { KeyTable, KeyTableRow, NamedKey } from "../observe/key-table.ts";
+import type { KeySummary, KeyTable, KeyTableRow, NamedKey } from "../observe/key-table.ts";
 import { linkToView } from "./ask.ts";
-import { ErrorMessage, Table } from "./components.tsx";
+import { SearchForm, Status, Table } from "./components.tsx";
 import { counted, shown } from "./format.ts";
 import { useAnswer } from "./use-answer.ts";
 import { CellValue } from "./value.tsx";
 
-const everyMs = 5_000;
 const maxCellLength = 200;
 
 type Query = Readonly<Record<string, string | undefined>>;
 
 /** The tables are those of all parts, so their links name none. */
 export function linkToData(query: Query): string {
-  const given = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
-  return linkToView("data", Object.fromEntries(given), null);
+  return linkToView("data", query, null);
+}
+
+function open(query: Query): void {
+  location.hash = linkToData(query);
 }
 
 export function KeyLink({ service, text }: { readonly service: string; readonly text: string }) {
   return (
-    <a href={linkToView("data", { key: service }, null)}>
+    <a href={linkToData({ key: formatName(service) })}>
       <code>{text}</code>
     </a>
   );
@@ -55,17 +60,15 @@ function tablesOf({ kinds = [], keys }: Overview): readonly KindFigures[] {
     : kinds;
 }
 
-/** Puts the list of kinds and lists beside a view. */
-export function WithTables({
-  overview,
-  current,
-  children,
-}: {
+interface WithTablesProps {
   readonly overview: Overview;
   /** The name of a kind or a list. */
   readonly current: string | undefined;
   readonly children: ComponentChildren;
-}) {
+}
+
+/** Puts the list of kinds and lists beside a view. */
+export function WithTables({ overview, current, children }: WithTablesProps) {
   const entry = (field: "kind" | "list", name: string, count: number) => (
     <a key={name} href={linkToData({ [field]: name })} aria-current={name === current ? "true" : undefined}>
       <span>{(name || "keys").split(/(?=\.)/).map((piece) => [<wbr key={piece} />, piece])}</span>{" "}
@@ -102,11 +105,8 @@ export function DataView({ overview, query }: { readonly overview: Overview; rea
 
 function KindView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
   const { kind, owner, search, after } = query;
-  const { answer, error } = useAnswer<OfParts<KeyTable>>(
-    { command: "key table", kind: kind!, owner, search, after },
-    everyMs,
-    true,
-  );
+  const asked = useAnswer<OfParts<KeyTable>>({ command: "key table", kind: kind!, owner, search, after });
+  const { answer } = asked;
   const table = answer ?? { kind: kind!, owner };
   const figures = tablesOf(overview).find(({ name }) => name === table.kind);
   const path = figures?.path ?? table.kind;
@@ -124,77 +124,39 @@ function KindView({ overview, query }: { readonly overview: Overview; readonly q
       <SearchForm
         title="Path, or its beginning"
         value={search}
-        linkFor={(text) => linkToData({ kind: table.kind, owner: table.owner, search: text })}
+        search={(text) => open({ kind: table.kind, owner: table.owner, search: text || undefined })}
       />
-      <Loading answer={answer} error={error} />
+      <Status asked={asked} />
       {answer !== undefined && <KeyRows overview={overview} table={answer} />}
-      {answer !== undefined && <Pages query={query} next={answer.more ? answer.rows.at(-1)?.service : undefined} />}
+      <Pages query={query} page={answer} next={answer?.rows.at(-1)?.service} />
     </WithTables>
   );
 }
 
-function SearchForm({
-  title,
-  value = "",
-  linkFor,
-}: {
-  readonly title: string;
-  readonly value: string | undefined;
-  linkFor(text: string | undefined): string;
-}) {
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    location.hash = linkFor(
-      String(new FormData(event.currentTarget as HTMLFormElement).get("text")).trim() || undefined,
-    );
-  };
-  return (
-    <search>
-      <form class="find" onSubmit={submit}>
-        <label>
-          {title} <input key={location.hash} type="search" name="text" defaultValue={value} spellcheck={false} />
-        </label>
-        <button type="submit">Search</button>
-      </form>
-    </search>
-  );
+interface PagesProps {
+  readonly query: Query;
+  readonly page: OfParts<KeyTable | ListTable> | undefined;
+  readonly next: string | undefined;
 }
 
-export function Loading({
-  answer,
-  error,
-}: {
-  readonly answer: OfParts<object> | undefined;
-  readonly error: Error | undefined;
-}) {
-  return (
-    <>
-      <ErrorMessage error={error} />
-      {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
-      {answer?.gaps?.map((gap) => (
-        <p key={gap} class="trouble">
-          {shown(gap)}
-        </p>
-      ))}
-    </>
-  );
-}
-
-/** For each address of a later page, the cursor of the page from which it was opened. */
-const earlierPages = new Map<string, string | undefined>();
-
-function Pages({ query, next }: { readonly query: Query; readonly next: string | undefined }) {
+/** For each later page, the tab keeps the address of the page from which it was opened. An inactive link keeps its space. */
+function Pages({ query, page, next }: PagesProps) {
   const linkFor = (after: string | undefined): string => linkToData({ ...query, after });
-  const earlier = earlierPages.get(linkFor(query["after"]));
+  const own = linkFor(query["after"]);
+  const first = query["after"] === undefined ? undefined : linkFor(undefined);
+  const previous = sessionStorage.getItem(own) ?? undefined;
+  const isEmpty = page?.rows.length === 0 && !page.gaps?.length;
+  useEffect(() => {
+    if (isEmpty && first !== undefined) location.replace(previous ?? first);
+  }, [isEmpty, own]);
+  if (first === undefined && !page?.more) return null;
   return (
-    <p class="pages">
-      {query["after"] !== undefined && <a href={linkFor(undefined)}>First page</a>}
-      {earlier !== undefined && <a href={linkFor(earlier)}>Previous page</a>}
-      {next !== undefined && (
-        <a href={linkFor(next)} onClick={() => earlierPages.set(linkFor(next), query["after"])}>
-          Next page
-        </a>
-      )}
+    <p class="pages fixed">
+      <a {...(first && { href: first })}>First page</a>
+      <a {...(previous && { href: previous })}>Previous page</a>
+      <a {...(page?.more && { href: linkFor(next) })} onClick={() => sessionStorage.setItem(linkFor(next), own)}>
+        Next page
+      </a>
     </p>
   );
 }
@@ -278,17 +240,27 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 
 function ListView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
   const { list, owner, group, search, reverse, after } = query;
-  const { answer, error } = useAnswer<OfParts<ListTable>>(
-    { command: "list table", list: list!, owner, group, search, reverse: reverse !== undefined || undefined, after },
-    everyMs,
-    true,
-  );
+  const asked = useAnswer<OfParts<ListTable>>({
+    command: "list table",
+    list: list!,
+    owner,
+    group,
+    search,
+    reverse: reverse !== undefined || undefined,
+    after,
+  });
+  const { answer } = asked;
+  const typedKey = useAnswer<KeySummary>(
+    search?.includes("/") ? { command: "key", service: search } : undefined,
+  ).answer;
   const figures = overview.lists?.find(({ name }) => name === list);
   const kind = overview.kinds?.find(({ name }) => list!.startsWith(`${name}.`));
   const params = paramsOf(overview, kind?.name ?? "");
   /** An owner may be typed as its parameter, or as its path. */
-  const ownerIn = (text: string | undefined): string | undefined =>
-    text?.replace(new RegExp(`^${kind?.path.split("/", 1)[0]}/([^/]+).*`), "$1");
+  const ownerIn = (text: string): string | undefined => {
+    const [first, second] = typedSegments(text);
+    return (second === undefined ? first : kind?.path.startsWith(`${first}/`) ? second : text) || undefined;
+  };
   const state = figures && formatListState(figures);
   return (
     <WithTables overview={overview} current={list}>
@@ -310,36 +282,41 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
         <SearchForm
           title={`Only this ${params[0]}`}
           value={owner}
-          linkFor={(text) => linkToData({ list, owner: ownerIn(text), search, reverse })}
+          search={(text) => open({ list, owner: ownerIn(text), search, reverse })}
         />
       )}
-      <SearchForm
-        title="Words in the text"
-        value={search}
-        linkFor={(text) => linkToData({ list, owner, group, search: text, reverse })}
-      />
+      {(answer?.hasText || search !== undefined) && (
+        <SearchForm
+          title="Words in the text"
+          value={search}
+          search={(text) => open({ list, owner, group, search: text || undefined, reverse })}
+        />
+      )}
+      {typedKey?.work && (
+        <p>
+          This is the path of a key: <KeyLink service={typedKey.service} text={shown(typedKey.path)} />
+        </p>
+      )}
       {group !== undefined && (
         <p>
           Only the group <code>{shown(group.slice(1, -1))}</code>
         </p>
       )}
       {state !== undefined && <p class="trouble">The list is {state}.</p>}
-      <Loading answer={answer} error={error} />
+      <Status asked={asked} />
       {answer !== undefined && <ListRows table={answer} params={params} reverse={reverse} />}
-      {answer !== undefined && <Pages query={query} next={answer.more ? answer.rows.at(-1)?.cursor : undefined} />}
+      <Pages query={query} page={answer} next={answer?.rows.at(-1)?.cursor} />
     </WithTables>
   );
 }
 
-function ListRows({
-  table: { list, rows, search },
-  params,
-  reverse,
-}: {
+interface ListRowsProps {
   readonly table: ListTable;
   readonly params: readonly string[];
   readonly reverse: string | undefined;
-}) {
+}
+
+function ListRows({ table: { list, rows, search }, params, reverse }: ListRowsProps) {
   if (rows.length === 0) return <p>No rows here.</p>;
   const values = rows.map(({ row }) => row);
   const columns = values.every(isRecord) ? [...new Set(values.flatMap(Object.keys))] : undefined;

@@ -2,10 +2,9 @@
 import { type Duration, millisecondsOf } from "../base/duration.ts";
 import type { WorkFilter } from "../observe/state/work-filter.ts";
 import { linkToView } from "./ask.ts";
+import { fieldOf } from "./components.tsx";
 import { shown } from "./format.ts";
 import { useAnswer } from "./use-answer.ts";
-
-const checkEveryMs = 5_000;
 
 const fields = {
   service: { label: "Kind, owner or key", example: "orgs/acme" },
@@ -17,6 +16,7 @@ const fields = {
 
 const fieldsOfViews = {
   calls: ["service", "method", "olderThan"],
+  effects: ["service"],
   dead: ["service", "method", "code"],
   timers: ["service", "method", "name"],
 } as const;
@@ -24,10 +24,6 @@ const fieldsOfViews = {
 export interface FilteredView {
   readonly view: keyof typeof fieldsOfViews;
   readonly query: URLSearchParams;
-}
-
-export function hasFilters(view: string): boolean {
-  return Object.hasOwn(fieldsOfViews, view);
 }
 
 /** Undefined for a text that is no duration. */
@@ -46,10 +42,10 @@ export function filterInAddress({ view, query }: FilteredView): WorkFilter | und
 
 export function FilterForm({ view, query }: FilteredView) {
   const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
-    const entries = fieldsOfViews[view].map((name) => [name, String(form.get(name)).trim()] as const);
-    location.hash = linkToView(view, Object.fromEntries(entries.filter(([, value]) => value !== "")));
+    location.hash = linkToView(
+      view,
+      Object.fromEntries(fieldsOfViews[view].map((name) => [name, fieldOf(event, name) || undefined])),
+    );
   };
   const olderThan = query.get("olderThan");
   const path = query.get("service");
@@ -62,7 +58,6 @@ export function FilterForm({ view, query }: FilteredView) {
             key={query.get(name)}
             type="search"
             name={name}
-            size={14}
             placeholder={fields[name].example}
             defaultValue={query.get(name) ?? ""}
             spellcheck={false}
@@ -81,7 +76,7 @@ export function FilterForm({ view, query }: FilteredView) {
 }
 
 function PathWarning({ path }: { readonly path: string }) {
-  const { answer } = useAnswer<{ readonly problem?: string }>({ command: "path check", path }, checkEveryMs);
+  const { answer } = useAnswer<{ readonly problem?: string }>({ command: "path check", path });
   return answer?.problem === undefined ? null : (
     <span class="error" role="alert">
       {shown(answer.problem)}

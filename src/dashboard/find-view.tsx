@@ -2,7 +2,8 @@
  * Finds a word on all nodes. The browser asks each node itself, with that node's token, so no node sees the token of another.
  * Results appear as they arrive; the peers that they name are asked next.
  */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { formatName, isPathName } from "../base/service-key.ts";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import {
   DashboardLine,
@@ -11,7 +12,6 @@ import {
   findAt,
   hitTitle,
   hitTitles,
-  isToken,
   NotSearched,
   notSearched,
   type NodeDashboard,
@@ -20,12 +20,12 @@ import {
 import type { Hit, HitKind } from "../observe/state/hits.ts";
 import { announce } from "./announce.ts";
 import { linkToView, ownDashboard } from "./ask.ts";
-import { Button, RememberChoice } from "./components.tsx";
+import { Button, fieldOf, RememberChoice, SearchForm } from "./components.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
-import { isRemembered, keepToken, tokenAt } from "./tokens.ts";
+import { canBeToken, isRemembered, keepToken, tokenAt } from "./tokens.ts";
 import { formatHitLine } from "../observe/format/format-names.ts";
-import { counted, shown, shownWithPaths } from "./format.ts";
+import { counted, serviceIn, shown, shownWithPaths, timeText } from "./format.ts";
 
 export type KnownNodes = Pick<Overview, "name" | "dashboards">;
 
@@ -89,26 +89,17 @@ export function FindView({ word, overview }: { readonly word: string; readonly o
       isOver = true;
     };
   }, [word, round]);
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const typed = String(new FormData(event.currentTarget as HTMLFormElement).get("word")).trim();
+  const askedAt = useMemo(() => timeText(Date.now()), [word, round]);
+  const submit = (typed: string): void => {
     if (typed === word) setRound(round + 1);
-    else location.hash = `#find?${new URLSearchParams({ word: typed })}`;
+    else location.hash = linkToView("find", { word: typed });
   };
   const hidden = new Set([...results.values()].filter((result) => result?.status === "no address").slice(maxShown));
   return (
     <>
       <h2>Find on all nodes</h2>
-      <search>
-        <form class="find" onSubmit={submit}>
-          <label>
-            A key or value, such as 4005{" "}
-            <input key={word} type="search" name="word" defaultValue={word} maxLength={200} />
-          </label>
-          <button type="submit">Find</button>
-        </form>
-      </search>
-      {results.size > 0 && <p>{summaryOf([...results.values()])}</p>}
+      <SearchForm title="A key or value, such as 4005" name="word" button="Find" value={word} search={submit} />
+      {results.size > 0 && <p>{`${summaryOf([...results.values()])} Asked at ${askedAt}.`}</p>}
       {[...results].map(
         ([node, result]) =>
           !hidden.has(result) && (
@@ -159,11 +150,14 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         )}
       </>
     );
-  const linkOf = ({ kind, what, service, part }: Hit): string =>
-    (isOwn ? "" : `${address}/`) +
-    (kind === "state"
-      ? linkTo({ path: what, service, turn: undefined }, part)
-      : linkToView(views[kind] ?? "overview", {}, part));
+  const linkOf = ({ kind, what, service = serviceIn(what) ?? "", part }: Hit): string => {
+    const filter = isPathName(service) ? { service: formatName(service) } : {};
+    const link =
+      kind === "state"
+        ? linkTo({ path: what, service, turn: undefined }, part)
+        : linkToView(views[kind] ?? "overview", filter, part);
+    return isOwn ? link : `${address}/${link}`;
+  };
   return (
     <>
       {hits.length === 0 ? (
@@ -172,9 +166,9 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         <ul class="hits">
           {hits.map((hit, i) => (
             <li key={i}>
-              <a href={linkOf(hit)}>{hitTitle(hit)}</a>
+              <a href={linkOf(hit)}>{shownWithPaths(hitTitle(hit))}</a>
               <div>
-                <code>{shownWithPaths(hit.what)}</code>
+                <code>{shownWithPaths(hit.what, [hit.service ?? serviceIn(hit.what)])}</code>
                 {hit.about.map((line, j) => (
                   <div key={j} class="frame">
                     {shown(formatHitLine(hit.kind, line))}
@@ -195,31 +189,28 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
   );
 }
 
-export function AddressForm({
-  node,
-  address,
-  again,
-}: {
+interface AddressFormProps {
   readonly node: string;
   readonly address: string | null;
   again(): void;
-}) {
+}
+
+export function AddressForm({ node, address, again }: AddressFormProps) {
   const [mistake, setMistake] = useState("");
   const keep = (event: SubmitEvent): void => {
-    event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const [typed, token] = ["address", "token"].map((name) => String(new FormData(form).get(name)).trim());
-    const given = dashboardAddress(typed!);
+    const token = fieldOf(event, "token");
+    const given = dashboardAddress(fieldOf(event, "address"));
     const wrong =
       given === undefined
         ? "The address is HOST:PORT or a URL."
-        : token !== "" && !isToken(token!)
-          ? "A token has at least 16 characters."
+        : token !== "" && !canBeToken(token)
+          ? "A token has at least 16 characters, without blanks and accents."
           : "";
     setMistake(wrong);
     if (wrong !== "") return announce(wrong);
     keepAddressOfPeer(node, given!);
-    if (token !== "") keepToken(given!, token!, new FormData(form).has("remember"));
+    if (token !== "") keepToken(given!, token, new FormData(form).has("remember"));
     form.querySelector<HTMLInputElement>("[name=token]")!.value = "";
     again();
   };

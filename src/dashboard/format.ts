@@ -1,16 +1,10 @@
 /** Formats numbers, times and untrusted text for the page. */
+import { timeUnits } from "../base/span.ts";
 import { formatNames, formatPaths } from "../observe/format/format-names.ts";
-
-const units: readonly (readonly [string, number])[] = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["min", 60_000],
-  ["s", 1_000],
-];
 
 /** `3 h`, `12 s`. */
 export function spanText(ms: number): string {
-  for (const [unit, size] of units) if (ms >= size) return `${Math.floor(ms / size)} ${unit}`;
+  for (const [unit, size] of timeUnits) if (ms >= size) return `${Math.floor(ms / size)} ${unit}`;
   return `${Math.max(0, Math.round(ms))} ms`;
 }
 
@@ -49,14 +43,19 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
 }
 
+/** The stored name with which a text such as `orders.--7.pay(3)` begins. Undefined for any other text. */
+export function serviceIn(text: string): string | undefined {
+  return /^([\w.-]+)\.[^.( ]+(?:\(|$)/.exec(text)?.[1];
+}
+
 /** Like `shown`, for a text of the node that may name keys. */
 export function shownWithKeys(text: string): string {
   return shown(formatNames(text));
 }
 
-/** Like `shownWithKeys`, for a text with paths into the state. */
-export function shownWithPaths(text: string): string {
-  return shown(formatPaths(text));
+/** Like `shownWithKeys`, for a text with paths into the state. `services` has the stored names that are known to be in it. */
+export function shownWithPaths(text: string, services: readonly unknown[] = []): string {
+  return shown(formatPaths(text, (name) => services.includes(name)));
 }
 
 /** Escapes control and format characters, with which a user's text could hide or reverse the text beside it. */

@@ -1,5 +1,6 @@
 /** The history of a key, with what its callees did. It is live, and is all that the support token opens. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { formatName } from "../base/service-key.ts";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import {
   CallFollower,
@@ -17,7 +18,7 @@ import { formatAwaited, formatElapsed } from "../observe/state/history-text.ts";
 import type { CalleeHistory } from "../observe/state/history-of-call.ts";
 import type { KeyHistory } from "../observe/state/history.ts";
 import { linkToView } from "./ask.ts";
-import { Button, ErrorMessage } from "./components.tsx";
+import { Pager, SearchForm, Status } from "./components.tsx";
 import { AddressForm, dashboardOf, type KnownNodes, noAddress } from "./find-view.tsx";
 import { shown, timeText } from "./format.ts";
 import { StepList } from "./timeline.tsx";
@@ -36,31 +37,31 @@ interface HistoryProps {
 }
 
 export function HistoryView({ service, dashboards }: HistoryProps) {
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const key = String(new FormData(event.currentTarget as HTMLFormElement).get("key")).trim();
+  const show = (key: string): void => {
     location.hash = linkToView("history", { key }, null);
   };
   return (
     <>
-      <h2>History{service !== "" && ` of ${shown(service)}`}</h2>
-      <form class="find" onSubmit={submit}>
-        <label>
-          A key, such as orders/1234 <input key={service} type="search" name="key" defaultValue={service} />
-        </label>
-        <button type="submit">Show</button>
-      </form>
+      <h2>History{service !== "" && ` of ${shown(formatName(service))}`}</h2>
+      <SearchForm
+        title="A key, such as orders/1234"
+        name="key"
+        button="Show"
+        value={formatName(service)}
+        search={show}
+      />
       {service !== "" && <KeyTimeline key={service} service={service} dashboards={dashboards} />}
     </>
   );
 }
 
 export function KeyTimeline({ service, dashboards }: HistoryProps) {
-  const [before, setBefore] = useState<string>();
-  const { answer, error, again } = useAnswer<KeyHistory>({ command: "history", key: service, before }, everyMs, true);
+  const [pages, setPages] = useState<readonly string[]>([]);
+  const asked = useAnswer<KeyHistory>({ command: "history", key: service, before: pages.at(-1) }, { everyMs });
+  const { answer, again } = asked;
   const nodes = { name: answer?.entries[0]?.node ?? "", dashboards };
   const { entries, waiting, unread } = useCallees(answer, nodes);
-  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
+  if (answer === undefined) return <Status asked={asked} />;
   const { isWhole, next } = answer;
   const now = Date.now();
   const steps = timelineSteps({ entries, waiting });
@@ -73,7 +74,7 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
   };
   return (
     <>
-      <ErrorMessage error={error} />
+      <Status asked={asked} />
       {entries.length === 0 && <p>No entries. The key may be unknown or erased, or its history may have expired.</p>}
       {entries.length > 0 && waiting.length === 0 && <p class="soft">No step is open.</p>}
       <ul class="attention">
@@ -83,15 +84,15 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
         {waiting.length > maxWaits && <li>And {waiting.length - maxWaits} more.</li>}
         {!isWhole && <li>Some turns are missing: they were not recorded, or have been deleted.</li>}
       </ul>
-      {(next !== null || before !== undefined) && (
-        <p class="pages">
-          <Button isDisabled={next === null} onClick={() => setBefore(next!)}>
-            Earlier
-          </Button>
-          <Button isDisabled={before === undefined} onClick={() => setBefore(undefined)}>
-            Latest
-          </Button>
-        </p>
+      {(next !== null || pages.length > 0) && (
+        <Pager
+          isFixed={false}
+          steps={{
+            Earlier: next !== null && (() => setPages([...pages, next])),
+            Later: pages.length > 0 && (() => setPages(pages.slice(0, -1))),
+            Latest: pages.length > 0 && (() => setPages([])),
+          }}
+        />
       )}
       {entries.length > 0 && (
         <div class="timeline">

@@ -1,18 +1,16 @@
 /** One key: its fields, the work that waits for it, the keys below it, and its history or last turns. It wakes no key. */
-import { useState } from "preact/hooks";
-import type { KeyTurns, OfParts, Overview } from "../node/operators/dashboard-data.ts";
+import type { OfParts, Overview } from "../node/operators/dashboard-data.ts";
 import type { KeySummary, KeyTable } from "../observe/key-table.ts";
 import type { FirstOf, PendingReport } from "../observe/state/pending.ts";
 import { linkToView } from "./ask.ts";
-import { Button, ErrorMessage, Table } from "./components.tsx";
-import { KeyLink, KeyRows, kindsBelow, label, linkToData, Loading, WithTables } from "./data-view.tsx";
+import { Status, Table } from "./components.tsx";
+import { KeyLink, KeyRows, kindsBelow, label, linkToData, WithTables } from "./data-view.tsx";
 import { counted, shown, shownWithKeys, timeText } from "./format.ts";
 import { KeyTimeline } from "./history-view.tsx";
 import { StateTree } from "./state-view.tsx";
-import { TurnEntry } from "./turns-view.tsx";
+import { TurnList } from "./turns-view.tsx";
 import { useAnswer } from "./use-answer.ts";
 
-const everyMs = 5_000;
 /** The number of keys of each kind that the page of their owner shows. */
 const maxKeysBelow = 10;
 
@@ -24,11 +22,12 @@ const states: Readonly<Record<KeySummary["state"], string>> = {
 };
 
 export function OneKeyView({ overview, service }: { readonly overview: Overview; readonly service: string }) {
-  const { answer, error } = useAnswer<KeySummary>({ command: "key", service }, everyMs, true);
+  const asked = useAnswer<KeySummary>({ command: "key", service: service.trim() });
+  const { answer } = asked;
   return (
     <WithTables overview={overview} current={answer?.kind}>
       <h2>{answer === undefined ? "Key" : shown(answer.path)}</h2>
-      <Loading answer={answer} error={error} />
+      <Status asked={asked} />
       {answer !== undefined && <KeySections overview={overview} summary={answer} />}
     </WithTables>
   );
@@ -61,19 +60,24 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
           <h3>Fields</h3>
           <StateTree path={service} service={service} turn={undefined} part={part} />
           <h3>Waiting work</h3>
-          <Work work={work} part={part} />
+          <Work work={work} path={summary.path} part={part} />
         </>
       )}
       {state !== "erasing" &&
         kindsBelow(overview, kind).map(({ name }) => (
           <KeysBelow key={name} overview={overview} kind={name} owner={params[0]!} />
         ))}
-      {work !== undefined && !hasHistory && <LastTurns service={service} part={part} />}
+      {work !== undefined && !hasHistory && (
+        <>
+          <h3>Last turns</h3>
+          <TurnList question={{ command: "key turns", service }} state={{ path: service, service, part }} />
+        </>
+      )}
     </>
   );
 }
 
-function Work({ work, part }: { readonly work: PendingReport; readonly part: number | undefined }) {
+function Work({ work, path, part }: Pick<KeySummary, "path" | "part"> & { readonly work: PendingReport }) {
   const { timers, suspended, waiting, toItself, deferred, effects, deadLetters } = work;
   const due = timers.first.map(({ what, dueAt }) => `${what}, due ${timeText(dueAt)}`);
   const sorts: readonly (readonly [title: string, view: string, entries: FirstOf | undefined])[] = [
@@ -89,7 +93,7 @@ function Work({ work, part }: { readonly work: PendingReport; readonly part: num
     [...first, ...(count > first.length ? [`and ${count - first.length} more`] : [])].map((text, i) => (
       <tr key={`${title} ${i}`}>
         <th scope="row">
-          <a href={linkToView(view, {}, part)}>{title}</a>
+          <a href={linkToView(view, view === "backlog" ? {} : { service: path }, part)}>{title}</a>
         </th>
         <td>
           {text.split("\n").map((line, j) => (
@@ -109,16 +113,15 @@ function Work({ work, part }: { readonly work: PendingReport; readonly part: num
   );
 }
 
-function KeysBelow({
-  overview,
-  kind,
-  owner,
-}: {
+interface KeysBelowProps {
   readonly overview: Overview;
   readonly kind: string;
   readonly owner: string;
-}) {
-  const { answer, error } = useAnswer<OfParts<KeyTable>>({ command: "key table", kind, owner }, everyMs, true);
+}
+
+function KeysBelow({ overview, kind, owner }: KeysBelowProps) {
+  const asked = useAnswer<OfParts<KeyTable>>({ command: "key table", kind, owner });
+  const { answer } = asked;
   const hasMore = answer !== undefined && (answer.more || answer.rows.length > maxKeysBelow);
   return (
     <section>
@@ -128,39 +131,10 @@ function KeysBelow({
           Show all its {kind}
         </a>
       )}
-      <Loading answer={answer} error={error} />
+      <Status asked={asked} />
       {answer !== undefined && (
         <KeyRows overview={overview} table={{ ...answer, rows: answer.rows.slice(0, maxKeysBelow) }} />
       )}
     </section>
-  );
-}
-
-/** The turns are not polled, because each question reads the log again. */
-function LastTurns({ service, part }: { readonly service: string; readonly part: number | undefined }) {
-  const [upTo, setUpTo] = useState<number>();
-  const { answer, error, again } = useAnswer<KeyTurns>({ command: "key turns", service, upTo }, 0);
-  const isFirst = answer === undefined || answer.from <= answer.snapshotTurn + 1;
-  return (
-    <>
-      <h3>Last turns</h3>
-      <ErrorMessage error={error} />
-      {answer === undefined && error === undefined && <p class="soft">Reading the log …</p>}
-      {answer?.turns.length === 0 && <p>None since turn {answer.from.toLocaleString("en")}.</p>}
-      <ol class="turns">
-        {answer?.turns.map((turn) => (
-          <TurnEntry key={turn.turn} turn={turn} state={{ path: service, service, part }} />
-        ))}
-      </ol>
-      <p class="pages">
-        <Button onClick={() => (upTo === undefined ? void again() : setUpTo(undefined))}>Latest</Button>
-        <Button isDisabled={isFirst} onClick={() => setUpTo(answer!.from - 1)}>
-          Earlier
-        </Button>
-        {isFirst && answer !== undefined && answer.snapshotTurn > 0 && (
-          <span class="soft">A snapshot has replaced the turns up to {answer.snapshotTurn.toLocaleString("en")}.</span>
-        )}
-      </p>
-    </>
   );
 }

@@ -21,20 +21,16 @@ export function partForView(parts: readonly PartSummary[], chosen: number, count
   return [parts[chosen]!, ...parts].find((part) => countIn(part, countOf) > 0)?.part ?? chosen;
 }
 
-export function PartChoice({
-  parts,
-  chosen,
-  view,
-  filter,
-  countOf,
-}: {
+interface PartChoiceProps {
   readonly parts: readonly PartSummary[];
   readonly chosen: number;
   readonly view: string;
   /** The fields of the address that also apply to other parts. */
   readonly filter: Readonly<Record<string, string>>;
   readonly countOf: CountOf | undefined;
-}) {
+}
+
+export function PartChoice({ parts, chosen, view, filter, countOf }: PartChoiceProps) {
   return (
     <nav aria-label="Parts">
       {parts.map((each) => {

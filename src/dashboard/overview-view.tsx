@@ -1,4 +1,5 @@
 /** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
+import { formatName } from "../base/service-key.ts";
 import type { Attention, LoadPoint, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
 import { KeyTables, SleepTable } from "./key-tables.tsx";
@@ -11,7 +12,7 @@ import { bytesText, counted, figure, secondsText, shown, shownWithKeys, spanText
 
 const maxHandlers = 20;
 
-/** `isOld`: the node does not answer, so the view must not claim that everything is fine. */
+/** `isOld`: the node does not answer, or is not asked, so the view must not claim that everything is fine. */
 export function OverviewView({ samples, isOld }: { readonly samples: readonly Overview[]; readonly isOld: boolean }) {
   const last = samples.at(-1)!;
   const { attention, atMs, parts, machines, keys } = last;
@@ -88,7 +89,7 @@ function Notice({
         {timelineOf !== undefined && (
           <>
             {" "}
-            <a href={linkToView("data", { key: timelineOf }, null)}>Show its timeline</a>
+            <a href={linkToView("data", { key: formatName(timelineOf) }, null)}>Show its timeline</a>
           </>
         )}
         {see !== undefined && (

@@ -3,8 +3,7 @@
  * Runs in a browser (tsconfig.page.json). The build bundles it, with Preact and uPlot, into one file that loads nothing else.
  */
 import { Fragment, render, type ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { formatName } from "../base/service-key.ts";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, linkToView, ownDashboard, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
@@ -15,16 +14,16 @@ import { FindView } from "./find-view.tsx";
 import { HistoryView } from "./history-view.tsx";
 import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
-import { Button, ErrorMessage, RememberChoice } from "./components.tsx";
+import { Button, ErrorMessage, fieldOf, RememberChoice } from "./components.tsx";
 import { PeersView } from "./peers-view.tsx";
 import { withSample } from "./samples.ts";
 import { StateView } from "./state-view.tsx";
-import { forgetTokens, hasRememberedTokens, keepToken } from "./tokens.ts";
+import { canBeToken, forgetTokens, hasTokens, keepToken } from "./tokens.ts";
 import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
-import { counted, shown, shownWithKeys, spanText } from "./format.ts";
-import { hasFilters } from "./filter-form.tsx";
+import { counted, shown, shownWithKeys, spanText, timeText } from "./format.ts";
+import { steadyClicks } from "./steady-clicks.ts";
 
 const everyMs = 2_000;
 /** After this time without an answer, the page reports that the node is silent. */
@@ -60,7 +59,11 @@ const ofWholeNode = ["overview", "data", "find", "backlog"];
 function Page() {
   const [address, setAddress] = useState(addressNow);
   const [supportOf, setSupportOf] = useState<string>();
+  const [signOuts, setSignOuts] = useState(0);
+  const [, setTicks] = useState(0);
   useEffect(() => {
+    // Ages grow, and the pointer leaves tables, without an answer of the node.
+    setInterval(() => setTicks((ticks) => ticks + 1), 1_000);
     const moved = (): void => {
       setAddress(addressNow());
       window.scrollTo(0, 0);
@@ -73,13 +76,16 @@ function Page() {
       });
     };
     addEventListener("hashchange", moved);
-    return () => removeEventListener("hashchange", moved);
+    // A field that changes the address while the user types sends only this event, and keeps the focus.
+    addEventListener("addresstyped", () => setAddress(addressNow()));
   }, []);
-  if (supportOf === undefined) return <OperatorPage {...address} onSupportToken={setSupportOf} />;
   const signOut = (): void => {
     forgetTokens();
     setSupportOf(undefined);
+    setSignOuts(signOuts + 1);
   };
+  if (supportOf === undefined)
+    return <OperatorPage key={signOuts} {...address} onSupportToken={setSupportOf} signOut={signOut} />;
   return (
     <>
       <header class="support">
@@ -87,19 +93,25 @@ function Page() {
         <Button onClick={signOut}>Sign out</Button>
       </header>
       <main>
-        <HistoryView service={formatName(address.query.get("key") ?? "")} />
+        <HistoryView service={address.query.get("key")?.trim() ?? ""} />
       </main>
     </>
   );
 }
 
-function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToken(node: string): void }) {
+function OperatorPage({
+  view,
+  query,
+  onSupportToken,
+  signOut,
+}: Address & { onSupportToken(node: string): void; signOut(): void }) {
   const [arePaused, setPaused] = useState(false);
   updates.arePaused = arePaused;
-  const { answer, error, pending, again } = useAnswer<Overview>({ command: "overview" }, everyMs);
+  const asked = useAnswer<Overview>({ command: "overview" }, { everyMs, isUrgent: true });
+  const { answer, error, again } = asked;
   const samples = useRef<readonly Overview[]>([]);
   if (answer !== undefined) samples.current = withSample(samples.current, answer);
-  const silence = useSilence(answer, error, pending);
+  const silence = useSilence(asked);
   useAnnouncements(answer, silence);
   useKeptFocus();
   const title = titles.find(([name]) => name === view)?.[1];
@@ -109,6 +121,12 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
         ? "MaceKen"
         : `${answer.attention.length > 0 ? `(${answer.attention.length}) ` : ""}${answer.name}: ${title ?? "Overview"}`;
   }, [answer, title]);
+  const parts = answer?.parts;
+  const isOfPart = parts !== undefined && title !== undefined && !ofWholeNode.includes(view);
+  // A view that is about one key shows the part that has it.
+  const path = isOfPart && (query.get("service") || query.get("path") || query.get("text"));
+  const home = useAnswer<{ part?: number }>(path ? { command: "part of", path } : undefined, { everyMs: Infinity })
+    .answer?.part;
   const supportOf = error instanceof AnsweredError ? error.supportOf : undefined;
   useEffect(() => {
     if (supportOf !== undefined) onSupportToken(supportOf);
@@ -116,18 +134,12 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
   if (supportOf !== undefined) return null;
   if (error instanceof AnsweredError && error.code === "MK_UNAUTHENTICATED")
     return <Login error={error} again={again} />;
-  if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} />;
+  if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} signOut={signOut} />;
   if (answer === undefined)
     return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <ErrorMessage error={error} />}</main>;
-  const signOut = (): void => {
-    forgetTokens();
-    void again();
-  };
   const turn = query.get("turn");
   const key = query.get("key");
-  const { parts } = answer;
-  const isOfPart = parts !== undefined && title !== undefined && !ofWholeNode.includes(view);
-  const chosen = parts?.[Number(query.get("part"))]?.part ?? 0;
+  const chosen = home ?? parts?.[Number(query.get("part"))]?.part ?? 0;
   viewed.part = isOfPart ? chosen : undefined;
   const linkOf = (name: string, countOf: CountOf | undefined): string =>
     parts === undefined || ofWholeNode.includes(name)
@@ -143,9 +155,9 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
           ? undefined
           : "refuses requests";
   const rebuilds = answer.lists?.filter(({ rebuilding }) => rebuilding !== undefined).length ?? 0;
-  const state = rebuilds > 0 ? `rebuilds ${counted(rebuilds, "list")}` : "ready";
+  const state = arePaused ? "updates paused" : rebuilds > 0 ? `rebuilds ${counted(rebuilds, "list")}` : "ready";
   const views: Readonly<Record<string, () => ComponentChildren>> = {
-    overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
+    overview: () => <OverviewView samples={samples.current} isOld={arePaused || silence !== undefined} />,
     data: () =>
       key === null ? (
         <DataView overview={answer} query={Object.fromEntries(query)} />
@@ -153,8 +165,8 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
         <OneKeyView key={key} overview={answer} service={key} />
       ),
     find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
-    history: () => <HistoryView service={key ?? ""} dashboards={answer.dashboards} />,
-    turns: () => <TurnsView />,
+    history: () => <HistoryView service={key?.trim() ?? ""} dashboards={answer.dashboards} />,
+    turns: () => <TurnsView text={query.get("text") ?? ""} />,
     state: () => (
       <StateView
         path={query.get("path") ?? ""}
@@ -164,10 +176,10 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
     ),
     peers: () => <PeersView />,
     backlog: () => <BacklogView />,
-    calls: () => <CallsView query={query} />,
-    effects: () => <EffectsView />,
-    dead: () => <DeadView query={query} />,
-    timers: () => <TimersView query={query} />,
+    calls: () => <CallsView key={`${query}`} view="calls" query={query} />,
+    effects: () => <EffectsView key={`${query}`} view="effects" query={query} />,
+    dead: () => <DeadView key={`${query}`} view="dead" query={query} />,
+    timers: () => <TimersView key={`${query}`} view="timers" query={query} />,
   };
   return (
     <>
@@ -175,7 +187,7 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
         <h1>{shown(answer.name)}</h1>
         <p class={trouble === undefined ? "pill" : "pill bad"}>{trouble ?? state}</p>
         <Button onClick={() => setPaused(!arePaused)}>{arePaused ? "Resume updates" : "Pause updates"}</Button>
-        {hasRememberedTokens() && <Button onClick={signOut}>Sign out</Button>}
+        {hasTokens() && <Button onClick={signOut}>Sign out</Button>}
         <nav aria-label="Views">
           {titles.map(([name, text, countOf]) => {
             const count = (countOf?.(answer) ?? 0).toLocaleString("en");
@@ -195,17 +207,20 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
       </header>
       <main>
         {silence !== undefined && <p class="trouble">{silence}</p>}
+        {arePaused && (
+          <p class="trouble">Updates are paused since {timeText(answer.atMs)}, so what is below may be old.</p>
+        )}
         {isOfPart && (
           <PartChoice
             parts={parts}
             chosen={chosen}
             view={view}
-            filter={hasFilters(view) ? Object.fromEntries(query) : {}}
+            filter={home === undefined && view !== "state" ? Object.fromEntries(query) : {}}
             countOf={titles.find(([name]) => name === view)![2]}
           />
         )}
-        {/* IDs and pages of one part mean nothing in another. */}
-        <Fragment key={viewed.part}>{(views[view] ?? views["overview"])!()}</Fragment>
+        {/* IDs and pages of one part mean nothing in another. The field of Turns may change the part while it has the focus. */}
+        <Fragment key={view === "turns" || viewed.part}>{(views[view] ?? views["overview"])!()}</Fragment>
       </main>
     </>
   );
@@ -239,30 +254,18 @@ function useAnnouncements(answer: Overview | undefined, silence: string | undefi
 }
 
 /** Returns a message that says why the figures are stale, or undefined while the node answers. */
-function useSilence(
-  answer: Overview | undefined,
-  error: Error | undefined,
-  pending: Asked<Overview>["pending"],
-): string | undefined {
-  const lastReceivedMs = useRef(Date.now());
-  const [, setTicks] = useState(0);
-  useEffect(() => {
-    lastReceivedMs.current = Date.now();
-  }, [answer]);
-  useEffect(() => {
-    const timer = setInterval(() => setTicks((ticks) => ticks + 1), 1_000);
-    return () => clearInterval(timer);
-  }, []);
+function useSilence({ answer, error, waitedMs }: Asked<Overview>): string | undefined {
+  const receivedMs = useMemo(() => Date.now(), [answer]);
   if (error instanceof AnsweredError) return `The node refuses to answer: ${error.message}`;
   if (error !== undefined)
-    return `The node has ended, or cannot be reached, for ${spanText(Date.now() - lastReceivedMs.current)}. Everything below is as it was before.`;
-  const waitedMs = Date.now() - (pending.sinceMs ?? Date.now());
+    return `The node has ended, or cannot be reached, for ${spanText(Date.now() - receivedMs)}. Everything below is as it was before.`;
   if (waitedMs < silentMs) return undefined;
   return `The node has not answered for ${spanText(waitedMs)}: a handler may be running all this time, or its process is suspended.`;
 }
 
 /** The page of a process that waits to take over. It turns into the node's page when that happens. */
-function Standby({ error: { standby, message, remedy } }: { readonly error: AnsweredError }) {
+function Standby({ error, signOut }: { readonly error: AnsweredError; signOut(): void }) {
+  const { standby, message, remedy } = error;
   const text = `${message[0]!.toUpperCase()}${message.slice(1)}.`;
   useEffect(() => announce(text), [text]);
   return (
@@ -270,6 +273,7 @@ function Standby({ error: { standby, message, remedy } }: { readonly error: Answ
       <header>
         <h1>{shown(standby!)}</h1>
         <p class="pill">standby</p>
+        {hasTokens() && <Button onClick={signOut}>Sign out</Button>}
       </header>
       <main>
         <p class="fine">{shown(text)}</p>
@@ -284,15 +288,16 @@ const wrongToken = "This is not the node's token.";
 function Login({ error, again }: { readonly error: AnsweredError; again(): Promise<void> }) {
   const [isWrong, setWrong] = useState(false);
   const enter = async (event: SubmitEvent): Promise<void> => {
-    event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const fields = new FormData(form);
-    keepToken(ownDashboard().address, String(fields.get("token")), fields.has("remember"));
+    const { address } = ownDashboard();
+    const token = fieldOf(event, "token");
+    if (canBeToken(token)) keepToken(address, token, new FormData(form).has("remember"));
     // Screen readers stay in focus mode if a field is removed while it has the focus.
     form.querySelector("button")!.focus();
     await again();
     setTimeout(() => {
       if (!form.isConnected) return;
+      forgetTokens(address);
       setWrong(true);
       announce(wrongToken);
       const field = form.querySelector("input")!;
@@ -315,4 +320,7 @@ function Login({ error, again }: { readonly error: AnsweredError; again(): Promi
   );
 }
 
+// All forms are handled by the script.
+addEventListener("submit", (event) => event.preventDefault());
+steadyClicks();
 render(<Page />, document.getElementById("page")!);

@@ -3,8 +3,9 @@
  * knows it. An operator types it once for each peer, and the browser keeps it.
  */
 import { useRef, useState } from "preact/hooks";
+import { dashboardAddress } from "../node/operators/find-client.ts";
 import { announce } from "./announce.ts";
-import { Button, openPopup, Popup } from "./components.tsx";
+import { Button, fieldOf, openPopup, Popup } from "./components.tsx";
 import { shown } from "./format.ts";
 
 const wrong = "This is not the address of a page.";
@@ -15,17 +16,11 @@ function keyOf(peer: string): string {
 
 /** Empty if none was typed. */
 export function addressOfPeer(peer: string): string {
-  return localStorage.getItem(keyOf(peer)) ?? "";
+  return dashboardAddress(localStorage.getItem(keyOf(peer)) ?? "") ?? "";
 }
 
 export function keepAddressOfPeer(peer: string, address: string): void {
   localStorage.setItem(keyOf(peer), address);
-}
-
-/** Returns `text` as an http or https URL, so that a link cannot run a script; undefined if it is not a valid URL. */
-function pageAddress(text: string): string | undefined {
-  const address = /^https?:\/\//i.test(text) ? text : `http://${text}`;
-  return URL.canParse(address) ? new URL(address).href : undefined;
 }
 
 export function PeerDashboard({ peer }: { readonly peer: string }) {
@@ -33,9 +28,8 @@ export function PeerDashboard({ peer }: { readonly peer: string }) {
   const [isWrong, setWrong] = useState(false);
   const popup = useRef<HTMLDialogElement>(null);
   const keep = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const text = String(new FormData(event.currentTarget as HTMLFormElement).get("address")).trim();
-    const typed = text === "" ? "" : pageAddress(text);
+    const text = fieldOf(event, "address");
+    const typed = text === "" ? "" : dashboardAddress(text);
     setWrong(typed === undefined);
     if (typed === undefined) return announce(wrong);
     popup.current!.hidePopover();
@@ -47,7 +41,7 @@ export function PeerDashboard({ peer }: { readonly peer: string }) {
   return (
     <>
       {address !== "" && (
-        <a class="other" href={address}>
+        <a class="other" href={`${address}/`}>
           Dashboard of {name}
         </a>
       )}

@@ -21,13 +21,7 @@ function rangeOf(from: number | null, to: number | null): [number, number] {
   return [Math.min(from ?? end, end - minSeconds), end];
 }
 
-export function Plot({
-  title,
-  now,
-  times,
-  lines,
-  write,
-}: {
+interface PlotProps {
   readonly title: string;
   /** The latest figure, in words. */
   readonly now: string;
@@ -35,12 +29,17 @@ export function Plot({
   readonly times: readonly number[];
   readonly lines: readonly Line[];
   write(value: number): string;
-}) {
+}
+
+export function Plot({ title, now, times, lines, write }: PlotProps) {
   const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   useEffect(() => {
     const element = container.current!;
-    const colour = (name: string): string => getComputedStyle(element).getPropertyValue(name);
+    const colour = (name: string): string => {
+      element.style.color = `var(${name})`;
+      return getComputedStyle(element).color;
+    };
     const axis = {
       stroke: () => colour("--soft"),
       grid: { stroke: () => colour("--line"), width: 1 },

@@ -5,28 +5,25 @@ import type { RedoChoice, RedoReport } from "../node/operators/redo-command.ts";
 import { formatRedoneStep } from "../observe/format/phrase.ts";
 import { announce } from "./announce.ts";
 import { AnsweredError, askNode } from "./ask.ts";
-import { Button, ErrorMessage, openPopup, Popup } from "./components.tsx";
-import { shown, shownWithKeys } from "./format.ts";
+import { Answers, Button, ErrorMessage, openPopup, Popup } from "./components.tsx";
+import { shownWithKeys } from "./format.ts";
+import { useAction } from "./use-answer.ts";
 
 function refusal(reason: string): Error {
   return new AnsweredError({ code: "MK_USAGE", message: `The call cannot be redone: ${shownWithKeys(reason)}.` });
 }
 
-export function RedoButton({
-  id,
-  about,
-  done,
-}: {
+interface RedoButtonProps {
   readonly id: number | string;
   readonly about: string;
   done(): Promise<void>;
-}) {
+}
+
+export function RedoButton({ id, about, done }: RedoButtonProps) {
   const popup = useRef<HTMLDialogElement>(null);
   const [plan, setPlan] = useState<RedoReport>();
-  const [error, setError] = useState<Error>();
+  const { isBusy, error, run } = useAction();
   const ask = async (choice: RedoChoice): Promise<void> => {
-    popup.current!.hidePopover();
-    setError(undefined);
     const [report] = (await askNode<CancelAnswer<RedoReport | false>>({ command: "calls redo", ...choice })).results;
     if (!report) throw refusal("it has ended or gone on");
     if (report.result === "refused") throw refusal(report.reason!);
@@ -41,22 +38,21 @@ export function RedoButton({
     <>
       <Button
         about={`Redo ${about}`}
+        isDisabled={isBusy}
         isIrreversible
-        onClick={() => void ask({ ids: [id], dryRun: true }).catch(setError)}
+        onClick={() => run(() => ask({ ids: [id], dryRun: true }))}
       >
         Redo…
       </Button>
       <Popup
         dialogRef={popup}
         title={`Redo ${about}?`}
-        text={shown(plan?.steps.flatMap(formatRedoneStep).join("; ") ?? "")}
+        text={shownWithKeys(plan?.steps.flatMap(formatRedoneStep).join("; ") ?? "")}
       >
-        <p class="answers">
-          <Button onClick={() => popup.current!.hidePopover()}>Leave it</Button>
-          <Button isIrreversible onClick={() => void ask({ ...plan!.again, force }).catch(setError)}>
-            {force ? "Redo, although it may have run" : "Redo"}
-          </Button>
-        </p>
+        <Answers
+          label={force ? "Redo, although it may have run" : "Redo"}
+          confirm={() => run(() => ask({ ...plan!.again, force }))}
+        />
       </Popup>
       <ErrorMessage error={error} />
     </>

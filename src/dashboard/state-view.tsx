@@ -1,12 +1,12 @@
 /** Shows the current state, or the state after an earlier turn, as a tree that loads its branches when they are opened. Also searches it. */
-import { useEffect, useState } from "preact/hooks";
-import { askNode, linkToView } from "./ask.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { type AnsweredError, askNode, linkToView, viewed } from "./ask.ts";
+import type { StateFound } from "../node/operators/dashboard-data.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
-import type { FoundValue } from "../observe/state/search-state.ts";
-import type { ContainerView, Sized } from "../observe/format/view.ts";
+import type { Sized } from "../observe/format/view.ts";
 import { formatName } from "../base/service-key.ts";
 import { announce } from "./announce.ts";
-import { Button, ErrorMessage } from "./components.tsx";
+import { Button, SearchForm, Status } from "./components.tsx";
 import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown, shownWithPaths } from "./format.ts";
@@ -24,41 +24,27 @@ export interface StateLocation {
 }
 
 export function linkTo({ path, service, turn }: StateLocation, part?: number): string {
-  const query = {
-    ...(path === "" ? {} : { path }),
-    ...(service === undefined ? {} : { service }),
-    ...(turn === undefined ? {} : { turn: String(turn) }),
-  };
-  return linkToView("state", query, part);
+  return linkToView("state", { path: path || undefined, service, turn }, part);
 }
 
-interface Found {
-  readonly found: readonly FoundValue[];
-  readonly more: boolean;
-  readonly turn: number;
+function foundText({ found: { length }, more, turn }: StateFound): string {
+  const places = more ? `The first ${length} places` : counted(length, "place");
+  if (turn === undefined) return `${places} in all parts`;
+  return `${places} after turn ${turn.toLocaleString("en")}${viewed.part === undefined ? "" : ` of part ${viewed.part}`}`;
 }
 
-function foundText({ found: { length }, more, turn }: Found): string {
-  return `${more ? `The first ${length} places` : counted(length, "place")} after turn ${turn.toLocaleString("en")}`;
+/** An earlier state does not change. */
+function pollingFor(turn: number | undefined) {
+  return turn === undefined ? {} : { everyMs: Infinity };
 }
 
 export function StateView({ path, service, turn }: StateLocation) {
-  const [found, setFound] = useState<Found>();
-  const [error, setError] = useState<Error>();
-  const [isBusy, setBusy] = useState(false);
-  const search = async (event: SubmitEvent): Promise<void> => {
-    event.preventDefault();
-    const text = String(new FormData(event.currentTarget as HTMLFormElement).get("text")).trim();
-    setFound(undefined);
-    setError(undefined);
-    if (text === "" || isBusy) return;
-    setBusy(true);
-    await askNode<Found>({ command: "search", text, ...(turn === undefined ? {} : { turn }) }).then((answer) => {
-      setFound(answer);
-      announce(foundText(answer));
-    }, setError);
-    setBusy(false);
-  };
+  const [text, setText] = useState("");
+  const asked = useAnswer<StateFound>(text === "" ? undefined : { command: "search", text, turn }, pollingFor(turn));
+  const found = asked.answer;
+  useEffect(() => {
+    if (found !== undefined) announce(foundText(found));
+  }, [found === undefined]);
   return (
     <>
       <h2>State {turn === undefined ? "now" : `after turn ${turn.toLocaleString("en")}`}</h2>
@@ -67,21 +53,20 @@ export function StateView({ path, service, turn }: StateLocation) {
           Show it as it is now
         </a>
       )}
-      <search>
-        <form class="find" onSubmit={(event) => void search(event)}>
-          <label>
-            Find a name, key or value <input type="search" name="text" />
-          </label>
-          <button type="submit">{isBusy ? "Searching …" : "Find"}</button>
-        </form>
-      </search>
-      <ErrorMessage error={error} />
+      <SearchForm
+        title="Find a name, key or value"
+        button="Find"
+        value={text}
+        search={(typed) => (typed === text ? asked.again() : setText(typed))}
+      />
+      {text !== "" && <Status asked={asked} />}
       {found !== undefined && <p>{foundText(found)}</p>}
       {found !== undefined && found.found.length > 0 && (
         <ul class="found">
-          {found.found.map(({ path: at, service: owner, text }) => (
+          {found.found.map(({ path: at, service: owner, text, part }) => (
             <li key={`${owner} ${at}`}>
-              <a href={linkTo({ path: at, service: owner, turn })}>{shownWithPaths(at)}</a> <code>{shown(text)}</code>
+              <a href={linkTo({ path: at, service: owner, turn }, part)}>{shownWithPaths(at, [owner])}</a>{" "}
+              <code>{shownWithPaths(text)}</code>
             </li>
           ))}
         </ul>
@@ -89,7 +74,7 @@ export function StateView({ path, service, turn }: StateLocation) {
       {path !== "" && (
         <>
           <h3 class="path">
-            <code>{shownWithPaths(path)}</code>
+            <code>{shownWithPaths(path, [service])}</code>
           </h3>
           <a class="beside" href={linkTo({ path: "", turn })}>
             All services
@@ -101,69 +86,73 @@ export function StateView({ path, service, turn }: StateLocation) {
   );
 }
 
-function questionFor({ path, service, turn, part }: StateLocation, skip: number) {
-  return {
-    command: "inspect",
-    path,
-    service,
-    depth: 2,
-    items: pageSize,
-    pending: false,
-    skip,
-    ...(turn === undefined ? {} : { turn }),
-    ...(part === undefined ? {} : { part }),
-  } as const;
-}
-
-/** The value at a path. The current state is polled, and open branches stay open. */
 export function StateTree(location: StateLocation) {
-  const { answer, error } = useAnswer<Inspection>(questionFor(location, 0), location.turn === undefined ? 5_000 : 0);
-  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
   return (
     <div class="tree">
-      {isContainer(answer.view) ? (
-        <Children location={location} first={answer.view} isMeasured={answer.measured === true} />
-      ) : (
-        <Value view={answer.view} />
-      )}
+      <Branch {...location} />
     </div>
   );
 }
 
-/** `isMeasured`: the whole container was measured, so the sizes of its children are exact. */
-function Children({
-  location,
-  first,
-  isMeasured,
-}: {
-  readonly location: StateLocation;
-  readonly first: ContainerView;
-  readonly isMeasured: boolean;
-}) {
-  const [later, setLater] = useState<readonly ContainerView[]>([]);
-  const [error, setError] = useState<Error>();
-  const parts = [first, ...later].flatMap((view, i) => entriesIn(view, i * pageSize));
-  const last = later.at(-1) ?? first;
-  const readMore = (): Promise<void> =>
-    askNode<Inspection>(questionFor(location, parts.length)).then(
-      ({ view }) => setLater([...later, view as ContainerView]),
-      setError,
-    );
-  if (parts.length === 0) return <p class="soft">{kindText(first)}, empty</p>;
+/** With the entries of all pages that are shown, and the number of those behind them. */
+type BranchPages = Inspection & { readonly entries?: readonly ValueEntry[]; readonly more?: number };
+
+/** The value at a path. Each open branch of the current state is polled, with all its pages. */
+function Branch(location: StateLocation) {
+  const { path, service, turn, part } = location;
+  const question = {
+    command: "inspect",
+    path,
+    service,
+    turn,
+    part,
+    depth: 2,
+    items: pageSize,
+    pending: false,
+    skip: 0,
+  } as const;
+  const pageCount = useRef(1);
+  const complete = async (first: Inspection): Promise<BranchPages> => {
+    // An entry may move from one page to the next between two requests.
+    const entries = new Map<unknown, ValueEntry>();
+    let { view } = first;
+    for (let page = 1, skip = 0; isContainer(view); page++) {
+      for (const entry of entriesIn(view, skip)) {
+        entries.set(entry.step ?? skip, entry);
+        skip++;
+      }
+      if (page >= pageCount.current || !view.more)
+        return { ...first, entries: [...entries.values()], more: view.more ?? 0 };
+      ({ view } = await askNode<Inspection>({ ...question, skip }));
+    }
+    return first;
+  };
+  const asked = useAnswer<BranchPages>(question, { ...pollingFor(turn), complete });
+  const { view, measured, entries, more = 0 } = asked.answer ?? {};
+  const showMore = (): void => {
+    pageCount.current++;
+    void asked.again();
+  };
+  if (view === undefined || (asked.error as AnsweredError | undefined)?.code === "MK_PATH_UNKNOWN")
+    return <Status asked={asked} />;
   return (
-    <ul class="parts">
-      {parts.map((part) => (
-        <Node key={part.name} part={part} location={location} isMeasured={isMeasured} />
-      ))}
-      {last.more !== undefined && last.more > 0 && (
-        <li>
-          <Button onClick={() => void readMore()}>
-            Show {Math.min(pageSize, last.more)} of {last.more.toLocaleString("en")} more
-          </Button>
-        </li>
-      )}
-      <ErrorMessage error={error} />
-    </ul>
+    <>
+      <Status asked={asked} />
+      {entries === undefined && <Value view={view} />}
+      {entries?.length === 0 && isContainer(view) && <p class="soft">{kindText(view)}, empty</p>}
+      <ul class="parts">
+        {entries?.map((entry, i) => (
+          <Node key={entry.step ?? i} part={entry} location={location} isMeasured={measured === true} />
+        ))}
+        {more > 0 && (
+          <li>
+            <Button onClick={showMore}>
+              Show {Math.min(pageSize, more)} of {more.toLocaleString("en")} more
+            </Button>
+          </li>
+        )}
+      </ul>
+    </>
   );
 }
 
@@ -174,15 +163,13 @@ function sizeText({ objects = 0, bytes = 0 }: Sized): string {
   return objects < minMeasuredSize ? "" : `${counted(objects, "object")}, ${bytesText(bytes)}`;
 }
 
-function Node({
-  part: { name, step, view },
-  location,
-  isMeasured,
-}: {
+interface NodeProps {
   readonly part: ValueEntry;
   readonly location: StateLocation;
   readonly isMeasured: boolean;
-}) {
+}
+
+function Node({ part: { name, step, view }, location, isMeasured }: NodeProps) {
   const [isOpen, setOpen] = useState(false);
   const isService = location.path === "";
   const label = shown(isService ? formatName(name) : name);
@@ -201,24 +188,9 @@ function Node({
           <span class="soft">{isOpen ? isMeasured && sizeText(view) : shown(previewText(view))}</span>
         </summary>
         {isOpen && (
-          <Opened {...location} {...(isService ? { path: name, service: name } : { path: location.path + step })} />
+          <Branch {...location} {...(isService ? { path: name, service: name } : { path: location.path + step })} />
         )}
       </details>
     </li>
-  );
-}
-
-function Opened(location: StateLocation) {
-  const [answer, setAnswer] = useState<Inspection>();
-  const [error, setError] = useState<Error>();
-  useEffect(() => {
-    void askNode<Inspection>(questionFor(location, 0)).then(setAnswer, setError);
-  }, [location.path, location.turn]);
-  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
-  const { view, measured } = answer;
-  return isContainer(view) ? (
-    <Children location={location} first={view} isMeasured={measured === true} />
-  ) : (
-    <Value view={view} />
   );
 }

@@ -1,7 +1,9 @@
 /** A part of the state as text, coloured by kind. Longer containers are opened by state-view.tsx; this shows what it is given. */
 import { fieldText } from "../observe/format/field-text.ts";
+import { formatName } from "../base/service-key.ts";
+import { formatPaths } from "../observe/format/format-names.ts";
 import type { ContainerView, View } from "../observe/format/view.ts";
-import { bytesText, shown, shownWithPaths } from "./format.ts";
+import { bytesText, shown } from "./format.ts";
 
 export function isContainer(view: View): view is ContainerView {
   return typeof view === "object" && view !== null && ["array", "object", "map", "set", "error"].includes(view.$);
@@ -46,7 +48,9 @@ function simpleText(view: View): string {
     case "bytes":
       return `${view.type} of ${bytesText(view.length)} ${view.hex}`;
     case "seen":
-      return `the same as ${view.path}`;
+      return `the same as ${formatPaths(view.path)}`;
+    case "ref":
+      return view.value.replace(/[^/]+/g, formatName);
     case "deep":
       return `${view.what}(${view.size.toLocaleString("en")})`;
     case "bigint":
@@ -94,6 +98,5 @@ export function Value({ view }: { readonly view: View }) {
       </ul>
     );
   const kind = typeof view === "object" ? (view?.$ ?? "null") : typeof view;
-  const show = kind === "seen" || kind === "ref" ? shownWithPaths : shown;
-  return <code class={`is-${kind}`}>{show(simpleText(view))}</code>;
+  return <code class={`is-${kind}`}>{shown(simpleText(view))}</code>;
 }

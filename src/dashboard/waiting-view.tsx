@@ -1,36 +1,35 @@
 /** The views of pending work: suspended calls with their lines, effects, dead letters and timers, each with the operator's actions. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { formatName, isPathName, splitHandler } from "../base/service-key.ts";
-import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
-import type { DeferredReports } from "../observe/state/deferred.ts";
+import { formatName, isPathName } from "../base/service-key.ts";
+import type { DeadLetterReport } from "../node/operators/dead-letters.ts";
+import type { DeferredReport } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
-import { formatErrorText } from "../observe/format/format-names.ts";
-import { callTitle, letterText, timersOfCallsText, waitText } from "../observe/format/phrase.ts";
-import type { SuspendedCallReports } from "../observe/state/suspended.ts";
-import type { TimerReports } from "../observe/state/timers.ts";
+import { formatErrorText, formatNames } from "../observe/format/format-names.ts";
+import { letterText, timersOfCallsText, waitText } from "../observe/format/phrase.ts";
+import type { SuspendedCallReport } from "../observe/state/suspended.ts";
+import type { TimerReport, TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
-import { viewed } from "./ask.ts";
-import { ActionButton, Button, Table, ErrorMessage } from "./components.tsx";
-import { useAnswer, type Asked } from "./use-answer.ts";
-import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
+import { askNode, viewed } from "./ask.ts";
+import { ActionButton, Pager, Status, Table } from "./components.tsx";
+import { useAnswer } from "./use-answer.ts";
+import { counted, serviceIn, shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 import { formatPause, resumeCommand } from "../observe/format/pauses.ts";
 import { type FilteredView, FilterForm, filterInAddress } from "./filter-form.tsx";
 import { RedoButton } from "./redo-button.tsx";
 import { KeyLink } from "./data-view.tsx";
 
-const everyMs = 5_000;
 const maxLetterLength = 200;
 
 /** The ID as the command line takes it, such as `3/17`. */
 function idInPart(id: number | string): string {
-  return shownWithKeys(viewed.part === undefined ? String(id) : `${viewed.part}/${id}`);
+  return shown((viewed.part === undefined ? "" : `${viewed.part}/`) + String(id).replace(/^[^@]+/, formatName));
 }
 
 /** The title of some work. If that belongs to a key of a kind, it links to the key's page, which has its timeline. */
-function WorkTitle({ service, text }: { readonly service: string; readonly text: string }) {
-  return isPathName(service) && !service.includes("/") ? (
+function WorkTitle({ service, text }: { readonly service: string | null | undefined; readonly text: string }) {
+  return service && isPathName(service) && !service.includes("/") ? (
     <KeyLink service={service} text={text} />
   ) : (
     <code>{text}</code>
@@ -38,15 +37,7 @@ function WorkTitle({ service, text }: { readonly service: string; readonly text:
 }
 
 /** For each effect in the list, and each that is paused: a button that pauses or resumes all of its name. */
-function PauseButtons({
-  effects,
-  paused,
-  again,
-}: {
-  readonly effects: readonly EffectReport[];
-  readonly paused: readonly string[];
-  again(): Promise<void>;
-}) {
+function PauseButtons({ effects, paused = [], again }: EffectReports & { again(): Promise<void> }) {
   const names = [...new Set([...paused, ...effects.map(({ effect }) => effect)])].sort();
   return (
     <ul class="kinds">
@@ -79,25 +70,21 @@ const dropTexts = {
   },
   dead: {
     noun: "Letter",
-    warning: "The message is deleted and will never run. A caller that waits for it gets an error.",
+    warning: "It is deleted, and will never run. If a caller waits for it, that caller gets an error.",
   },
 } as const;
 
-function RetryOrDrop({
-  list,
-  id,
-  what,
-  canRetry = true,
-  again,
-}: {
+interface RetryOrDropProps {
   readonly canRetry?: boolean | undefined;
   readonly list: keyof typeof dropTexts;
   readonly id: number;
   readonly what: string;
   again(): Promise<void>;
-}) {
+}
+
+function RetryOrDrop({ list, id, what, canRetry = true, again }: RetryOrDropProps) {
   const { noun, warning } = dropTexts[list];
-  const about = `${noun.toLowerCase()} ${id}, ${shownWithKeys(what)}`;
+  const about = `${noun.toLowerCase()} ${idInPart(id)}, ${shown(what)}`;
   const retry = { command: `${list} retry`, ids: [id] } as const;
   const drop = { command: `${list} drop`, ids: [id] } as const;
   return (
@@ -116,53 +103,75 @@ function RetryOrDrop({
   );
 }
 
-type Cursors = readonly ({ after: number } | { afterKey: string })[];
-const firstPage: Cursors = [{ after: 0 }];
+type Cursor = { after: number } | { afterKey: string };
 
-/** A paged list in the order of IDs, in which the entries of sleeping keys come last. `none` is the text for an empty list. */
-function List<
-  T extends { readonly more: boolean; readonly sleepers?: { readonly afterKey: string } },
-  Row extends { readonly id: number },
->({
-  title,
-  none,
-  command,
-  filtered,
-  rowsOf,
-  news,
-  children,
-  before,
-}: {
+/** The field of the answer that has the rows. */
+const listFields = {
+  "dead ls": "letters",
+  "frames ls": "calls",
+  "deferred ls": "deferred",
+  "timers ls": "timers",
+  "effects ls": "effects",
+} as const;
+
+type ListPage<Row> = Partial<Record<(typeof listFields)[keyof typeof listFields], readonly Row[]>> & {
+  readonly more: boolean;
+  readonly sleepers?: { readonly afterKey: string } | undefined;
+  /** The dead letters that were retried, and have not ended yet. */
+  readonly running?: readonly number[];
+};
+
+interface ListProps<Row, Extra> extends FilteredView {
   readonly title: string;
+  /** The text for an empty list. */
   readonly none: string;
+  readonly command: keyof typeof listFields;
+  /** As for `Table`. A first column with the head "ID" is filled here. */
+  readonly heads: readonly string[];
   /** The announcement for a new row. */
   news?(row: Row): string;
-  readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
-  readonly filtered?: FilteredView;
-  rowsOf(answer: T): readonly Row[];
-  children(rows: readonly Row[], again: () => Promise<void>): ComponentChildren;
+  children(row: Row, again: () => Promise<void>): readonly ComponentChildren[];
   /** The content above the list, which is also shown if the list is empty. */
-  before?(answer: T, again: () => Promise<void>): ComponentChildren;
-}) {
-  const filter = filtered && filterInAddress(filtered);
-  const filterText = JSON.stringify(filter);
-  const [paging, setPaging] = useState({ filterText, cursors: firstPage });
-  const after = paging.filterText === filterText ? paging.cursors : firstPage;
-  const setAfter = (cursors: Cursors): void => setPaging({ filterText, cursors });
-  const { answer, error, again }: Asked<T> = useAnswer<T>({ command, filter, ...after.at(-1) }, everyMs);
-  const rows = answer === undefined ? [] : rowsOf(answer);
-  const afterKey = answer?.sleepers?.afterKey;
-  const next = afterKey !== undefined ? { afterKey } : answer?.more && rows.length > 0 && { after: rows.at(-1)!.id };
-  const emptyText = filter === undefined ? none : "Nothing matches the filter.";
+  before?(answer: Extra, again: () => Promise<void>): ComponentChildren;
+}
+
+/** A paged list in the order of IDs, in which the entries of sleeping keys come last. */
+function List<Row extends { readonly id: number }, Extra = unknown>(props: ListProps<Row, Extra>) {
+  const { title, none, command, heads, news, children, before } = props;
+  const filter = filterInAddress(props);
+  const [cursors, setCursors] = useState<readonly Cursor[]>([]);
+  const [isQuick, setQuick] = useState(false);
+  const question = { command, filter, owner: command === "effects ls" ? filter?.service : undefined };
+  const asked = useAnswer<ListPage<Row> & Extra>(
+    { ...question, ...cursors.at(-1) },
+    {
+      everyMs: isQuick ? 500 : 5_000,
+      // Many sleeping keys may have no entry, so it reads on until the page has a row.
+      async complete(first, isWanted) {
+        let page = first;
+        while (page.sleepers !== undefined && page[listFields[command]]!.length === 0 && isWanted())
+          page = {
+            ...first,
+            sleepers: undefined,
+            ...(await askNode<object>({ ...question, afterKey: page.sleepers.afterKey })),
+          };
+        return page;
+      },
+    },
+  );
+  const { answer, again } = asked;
+  const { running = [], sleepers, more = false } = answer ?? {};
+  const rows = answer?.[listFields[command]] ?? [];
+  const next = sleepers ? { afterKey: sleepers.afterKey } : more && rows.length > 0 && { after: rows.at(-1)!.id };
+  const inPart = viewed.part === undefined ? "" : ` in part ${viewed.part}`;
+  const isFirstList = command !== "deferred ls";
   useKeptFocus();
   /** The highest ID that was seen. Infinity while there are several pages, because new rows cannot be recognised then. */
   const seen = useRef<number>(undefined);
   useEffect(() => {
-    // A filter may match nothing in many sleeping keys, so the page reads on until it has a row.
-    if (filter !== undefined && afterKey !== undefined && rows.length === 0)
-      setAfter([...after.slice(0, Math.max(1, after.length - 1)), { afterKey }]);
+    setQuick(running.length > 0);
     if (answer === undefined) seen.current = undefined;
-    if (answer === undefined || after.length > 1) return;
+    if (answer === undefined || cursors.length > 0) return;
     const fresh = seen.current === undefined ? [] : rows.filter(({ id }) => id > seen.current!);
     seen.current = next ? Infinity : Math.max(0, ...rows.map(({ id }) => Number(id) || 0));
     if (news !== undefined && fresh.length > 0)
@@ -171,141 +180,148 @@ function List<
   return (
     <>
       <h2>{title}</h2>
-      {filtered !== undefined && command !== "deferred ls" && <FilterForm {...filtered} />}
-      <ErrorMessage error={error} />
-      {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
-      {answer !== undefined && before?.(answer, again)}
-      {answer !== undefined && rows.length === 0 && (
-        <p>{afterKey === undefined ? emptyText : "None so far. The next page reads more sleeping keys."}</p>
+      {isFirstList && <FilterForm {...props} />}
+      <Status asked={asked} />
+      {answer && before?.(answer, again)}
+      {answer && (
+        <Table
+          name={title}
+          heads={heads}
+          running={running}
+          none={running.length === 0 && `${filter === undefined ? none : "Nothing matches the filter"}${inPart}.`}
+        >
+          {rows.map((row) => (
+            <tr key={row.id}>
+              {heads[0] === "ID" && (
+                <th scope="row" class="id">
+                  {idInPart(row.id)}
+                </th>
+              )}
+              {children(row, again)}
+            </tr>
+          ))}
+        </Table>
       )}
-      {rows.length > 0 && children(rows, again)}
-      {(after.length > 1 || next) && (
-        <p class="pages">
-          <Button isDisabled={after.length === 1} onClick={() => setAfter(after.slice(0, -1))}>
-            Previous
-          </Button>
-          <Button isDisabled={!next} onClick={() => next && setAfter([...after, next])}>
-            Next
-          </Button>
-          <span aria-live="polite">Page {after.length}</span>
-        </p>
+      {running.length > 0 && <p>{counted(running.length, "retried letter is", "retried letters are")} running.</p>}
+      {(cursors.length > 0 || next) && (
+        <Pager
+          isFixed={isFirstList}
+          isEmpty={answer !== undefined && rows.length + running.length === 0}
+          steps={{
+            Previous: cursors.length > 0 && (() => setCursors(cursors.slice(0, -1))),
+            Next: next && (() => setCursors([...cursors, next])),
+          }}
+        >
+          <span aria-live="polite">Page {cursors.length + 1}</span>
+        </Pager>
       )}
     </>
   );
 }
 
-type ViewAddress = Pick<FilteredView, "query">;
-
-export function CallsView({ query }: ViewAddress) {
+export function CallsView(address: FilteredView) {
   return (
     <>
-      <SuspendedCalls query={query} />
-      <DeferredCalls query={query} />
+      <List<SuspendedCallReport>
+        {...address}
+        title="Calls that wait"
+        none="No call is suspended at an await"
+        command="frames ls"
+        heads={["ID", "Call", "Waits", ""]}
+      >
+        {callCells}
+      </List>
+      <List<DeferredReport>
+        {...address}
+        title="Deferred calls"
+        none="No call waits behind a guard or an exclusive group"
+        command="deferred ls"
+        heads={["Call", "From", "Waits"]}
+      >
+        {({ what, from, waitsFor }) => [
+          <th scope="row" class="what">
+            <WorkTitle service={serviceIn(what)} text={shownWithKeys(what)} />
+          </th>,
+          <td>{shown(from)}</td>,
+          <td>for {shownWithKeys(waitsFor)}</td>,
+        ]}
+      </List>
     </>
   );
 }
 
-function DeferredCalls({ query }: ViewAddress) {
-  return (
-    <List
-      title="Deferred calls"
-      none="No call waits behind a guard or an exclusive group."
-      command="deferred ls"
-      filtered={{ view: "calls", query }}
-      rowsOf={(answer: DeferredReports) => answer.deferred}
-    >
-      {(calls) => (
-        <Table name="Deferred calls" heads={["Call", "From", "Waits"]}>
-          {calls.map(({ id, what, from, waitsFor }) => (
-            <tr key={id}>
-              <th scope="row" class="what">
-                <code>{shownWithKeys(what)}</code>
-              </th>
-              <td>{shown(from)}</td>
-              <td>for {shownWithKeys(waitsFor)}</td>
-            </tr>
+function callCells(call: SuspendedCallReport, again: () => Promise<void>) {
+  const { id, what, service, since, waitingSince, waitsFor, join, functions } = call;
+  const job = `${functions[0]?.function ?? "a job"}${service === undefined ? "" : ` of ${formatName(service)}`}`;
+  const title = what === "" ? shown(job) : shownWithKeys(what);
+  const about = `call ${idInPart(id)}, ${title}`;
+  const told = what === "" ? "" : ", and a caller that waits gets an error";
+  return [
+    <td class="what">
+      <WorkTitle service={service ?? serviceIn(what)} text={title} />
+      {what === "" && <div class="soft">a call that nobody awaits</div>}
+      {functions.map(({ function: name, file, line, locals }, i) => (
+        // biome-ignore lint/suspicious/noArrayIndexKey: a function may call itself
+        <div key={i} class="frame">
+          at {shown(name)}
+          {file !== "" && ` (${shown(file)}:${line})`}
+          {Object.entries(locals).map(([name, value]) => (
+            <div key={name} class="local">
+              {shown(name)} = {shownWithKeys(value)}
+            </div>
           ))}
-        </Table>
+        </div>
+      ))}
+    </td>,
+    <td>
+      {waitingSince && <b>{spanText(Date.now() - Date.parse(waitingSince))}</b>}
+      {waitsFor[0]?.startsWith("until ") && join === undefined ? " " : " for "}
+      {shownWithKeys(waitText(waitsFor, join))}
+      {since !== null && since !== waitingSince && <div class="soft">the call began {timeText(since)}</div>}
+    </td>,
+    <td class="actions">
+      <ActionButton
+        done={again}
+        action={{
+          label: "Cancel",
+          about,
+          command: { command: "frames cancel", id },
+          result: `Call ${idInPart(id)} is cancelled`,
+          warning: `The await throws MK_CANCELLED, so catch and finally blocks run${told}.`,
+        }}
+      />
+      {waitsFor.some((text) => /^(?:reply of|an operator)/.test(text)) && (
+        <RedoButton id={id} about={about} done={again} />
       )}
-    </List>
+    </td>,
+  ];
+}
+
+function ErrorText({ error, stack = [] }: { readonly error: string; readonly stack?: readonly string[] | undefined }) {
+  return (
+    <div class="error">
+      {shown(formatErrorText(error))}
+      {stack.map((line) => (
+        <div key={line} class="frame">
+          {shown(line)}
+        </div>
+      ))}
+    </div>
   );
 }
 
-function SuspendedCalls({ query }: ViewAddress) {
+export function EffectsView(address: FilteredView) {
   return (
-    <List
-      title="Calls that wait"
-      none="No call is suspended at an await."
-      command="frames ls"
-      filtered={{ view: "calls", query }}
-      rowsOf={(answer: SuspendedCallReports) => answer.calls}
-    >
-      {(calls, again) => (
-        <Table name="Calls" heads={["ID", "Call", "Waits", ""]}>
-          {calls.map(({ id, what, service, since, waitingSince, waitsFor, join, functions }) => (
-            <tr key={id}>
-              <th scope="row" class="id">
-                {idInPart(id)}
-              </th>
-              <td class="what">
-                <WorkTitle
-                  service={service ?? splitHandler(what).service}
-                  text={shownWithKeys(callTitle(what, service))}
-                />
-                {functions.map(({ function: title, file, line, locals }, i) => (
-                  // biome-ignore lint/suspicious/noArrayIndexKey: a function may call itself
-                  <div key={i} class="frame">
-                    at {shown(title)}
-                    {file !== "" && ` (${shown(file)}:${line})`}
-                    {Object.entries(locals).map(([name, value]) => (
-                      <div key={name} class="local">
-                        {shown(name)} = {shown(value)}
-                      </div>
-                    ))}
-                  </div>
-                ))}
-              </td>
-              <td>
-                {waitingSince && <b>{spanText(Date.now() - Date.parse(waitingSince))}</b>}
-                {waitsFor[0]?.startsWith("until ") && join === undefined ? " " : " for "}
-                {shownWithKeys(waitText(waitsFor, join))}
-                {since !== null && since !== waitingSince && <div class="soft">the call began {timeText(since)}</div>}
-              </td>
-              <td class="actions">
-                <ActionButton
-                  done={again}
-                  action={{
-                    label: "Cancel",
-                    about: `call ${id}, ${shownWithKeys(what)}`,
-                    command: { command: "frames cancel", id },
-                    result: `Call ${id} is cancelled`,
-                    warning:
-                      "The await throws MK_CANCELLED, so catch and finally blocks run, and the caller gets an error.",
-                  }}
-                />
-                {waitsFor.some((text) => /^(?:reply of|an operator)/.test(text)) && (
-                  <RedoButton id={id} about={`call ${id}, ${shownWithKeys(what)}`} done={again} />
-                )}
-              </td>
-            </tr>
-          ))}
-        </Table>
-      )}
-    </List>
-  );
-}
-
-export function EffectsView() {
-  return (
-    <List
+    <List<EffectReport, EffectReports>
+      {...address}
       title="Effects"
-      none="No effect waits, runs or has failed."
+      none="No effect waits, runs or has failed"
       command="effects ls"
-      rowsOf={(answer: EffectReports) => answer.effects}
-      before={({ effects, paused = [], pausedOwners = [] }, again) => (
+      heads={["ID", "Effect", "State", " Tries", ""]}
+      before={(answer, again) => (
         <>
-          <PauseButtons effects={effects} paused={paused} again={again} />
-          {pausedOwners.map((pause) => (
+          <PauseButtons {...answer} again={again} />
+          {answer.pausedOwners?.map((pause) => (
             <p key={resumeCommand(pause)}>
               {shown(formatPause(pause))} <b>is paused</b> until <code>{shown(resumeCommand(pause))}</code>
             </p>
@@ -313,149 +329,102 @@ export function EffectsView() {
         </>
       )}
     >
-      {(effects, again) => (
-        <Table name="Effects" heads={["ID", "Effect", "State", " Tries", ""]}>
-          {effects.map(
-            ({ id, what, service, state, paused: isPaused, since, tries, triesSince, nextTry, error, stack = [] }) => (
-              <tr key={id}>
-                <th scope="row" class="id">
-                  {idInPart(id)}
-                </th>
-                <td class="what">
-                  <WorkTitle service={service ?? ""} text={shownWithKeys(what)} />
-                  <div class="soft">
-                    {service !== null && `for ${shown(formatName(service))}`}
-                    {since !== null && ` since ${timeText(since)}`}
-                  </div>
-                </td>
-                <td>
-                  <span class={`state ${state}`}>{isPaused === true && state === "waits" ? "paused" : state}</span>
-                  {nextTry !== undefined && <> until {timeText(nextTry)}</>}
-                  {error !== undefined && (
-                    <div class="error">
-                      {shown(formatErrorText(error))}
-                      {stack.map((line) => (
-                        <div key={line} class="frame">
-                          {shown(line)}
-                        </div>
-                      ))}
-                    </div>
-                  )}
-                </td>
-                <td class="number">
-                  {tries ?? ""}
-                  {triesSince !== undefined && <div class="soft">since the restart</div>}
-                </td>
-                <td class="actions">
-                  <RetryOrDrop list="effects" id={id} what={what} again={again} />
-                </td>
-              </tr>
-            ),
-          )}
-        </Table>
-      )}
+      {({ id, what, service, state, paused, since, tries, triesSince, nextTry, error, stack }, again) => {
+        const owner = service === null ? "" : ` for ${formatName(service)}`;
+        return [
+          <td class="what">
+            <WorkTitle service={service} text={shownWithKeys(what)} />
+            <div class="soft">
+              {shown(owner)}
+              {since !== null && ` since ${timeText(since)}`}
+            </div>
+          </td>,
+          <td>
+            <span class={`state ${state}`}>{paused && state === "waits" ? "paused" : state}</span>
+            {nextTry !== undefined && <> until {timeText(nextTry)}</>}
+            {error !== undefined && <ErrorText error={error} stack={stack} />}
+          </td>,
+          <td class="number">
+            {tries ?? ""}
+            {triesSince !== undefined && <div class="soft">since the restart</div>}
+          </td>,
+          <td class="actions">
+            <RetryOrDrop list="effects" id={id} what={formatNames(what) + owner} again={again} />
+          </td>,
+        ];
+      }}
     </List>
   );
 }
 
-export function DeadView({ query }: ViewAddress) {
+export function DeadView(address: FilteredView) {
+  const titleOf = ({ what, job }: DeadLetterReport): string => job ?? formatNames(what);
   return (
-    <List
+    <List<DeadLetterReport>
+      {...address}
       title="Dead letters"
-      none="There are no dead letters."
+      none="There are no dead letters"
       command="dead ls"
-      filtered={{ view: "dead", query }}
-      rowsOf={(answer: DeadLetterReports) => answer.letters}
-      news={({ id, what }) => `New letter ${id}, ${shownWithKeys(what)}`}
+      heads={["ID", "Message", "Error", " Tries", ""]}
+      news={(letter) => `New letter ${idInPart(letter.id)}, ${shown(titleOf(letter))}`}
     >
-      {(letters, again) => (
-        <Table name="Dead letters" heads={["ID", "Message", "Error", " Tries", ""]}>
-          {letters.map(
-            ({
-              id,
-              at,
-              what,
-              service,
-              args,
-              error,
-              errorId,
-              stack = [],
-              attempts,
-              caller,
-              peer,
-              canRetry,
-              retryAt,
-              input,
-            }) => (
-              <tr key={id}>
-                <th scope="row" class="id">
-                  {idInPart(id)}
-                </th>
-                <td class="what">
-                  <WorkTitle service={service ?? ""} text={shown(letterText({ what, args }, maxLetterLength))} />
-                  <div class="soft">
-                    {timeText(at)}
-                    {peer !== undefined && `, ${shown(peer)}`}
-                    {caller === "waits" && ", its caller waits for the answer"}
-                    {canRetry === false && ", cannot run again"}
-                  </div>
-                  <details>
-                    <summary>Content</summary>
-                    <Value view={input} />
-                  </details>
-                </td>
-                <td class="error">
-                  {shown(formatErrorText(error))}
-                  {stack.length > 0 && <div class="frame">{shown(stack[0]!)}</div>}
-                  {errorId !== undefined && <div class="soft">Error ID: {errorId}</div>}
-                  {retryAt !== undefined && <div class="soft">Next try: {timeText(retryAt)}</div>}
-                </td>
-                <td class="number">{attempts}</td>
-                <td class="actions">
-                  <RetryOrDrop list="dead" id={id} what={what} canRetry={canRetry} again={again} />
-                </td>
-              </tr>
-            ),
-          )}
-        </Table>
-      )}
+      {(letter, again) => {
+        const { id, at, service, error, errorId, stack, attempts, caller, peer, canRetry, retryAt, input } = letter;
+        const title = titleOf(letter);
+        const owner = service === undefined || title.includes(formatName(service)) ? "" : ` for ${formatName(service)}`;
+        return [
+          <td class="what">
+            <WorkTitle service={service} text={shown(letterText(letter, maxLetterLength) + owner)} />
+            <div class="soft">
+              {timeText(at)}
+              {peer !== undefined && `, ${shown(peer)}`}
+              {caller === "waits" && ", held until it is retried or dropped"}
+              {letter.isCancelled ? ", its call was cancelled" : canRetry === false && ", cannot run again"}
+            </div>
+            <details>
+              <summary>Content</summary>
+              <Value view={input} />
+            </details>
+          </td>,
+          <td>
+            <ErrorText error={error} stack={stack?.slice(0, 1)} />
+            {errorId !== undefined && <div class="soft">Error ID: {errorId}</div>}
+            {retryAt !== undefined && <div class="soft">Next try: {timeText(retryAt)}</div>}
+          </td>,
+          <td class="number">{attempts}</td>,
+          <td class="actions">
+            <RetryOrDrop list="dead" id={id} what={title + owner} canRetry={canRetry} again={again} />
+          </td>,
+        ];
+      }}
     </List>
   );
 }
 
-export function TimersView({ query }: ViewAddress) {
+export function TimersView(address: FilteredView) {
   return (
-    <List
+    <List<TimerReport, TimerReports>
+      {...address}
       title="Timers"
-      none="No timer is set by schedule or every."
+      none="No timer is set by schedule or every"
       command="timers ls"
-      filtered={{ view: "timers", query }}
-      rowsOf={(answer: TimerReports) => answer.timers}
+      heads={["ID", "Message", "Due", "Repeats"]}
       before={({ ofCalls }) => ofCalls !== undefined && <p>{timersOfCallsText(ofCalls)}</p>}
     >
-      {(timers) => (
-        <Table name="Timers" heads={["ID", "Message", "Due", "Repeats"]}>
-          {timers.map(({ id, what, dueAt, periodMs, name, cron, months, timeZone }) => (
-            <tr key={id}>
-              <th scope="row" class="id">
-                {idInPart(id)}
-              </th>
-              <td class="what">
-                <code>{shownWithKeys(what)}</code>
-                {name !== undefined && <div class="soft">{shown(name)}</div>}
-              </td>
-              <td>{timeText(dueAt)}</td>
-              <td>
-                {timeZone !== undefined
-                  ? `${cron ?? (months === 1 ? "every month" : `every ${months} months`)} in ${timeZone}`
-                  : periodMs > 0
-                    ? `every ${spanText(periodMs)}`
-                    : "once"}
-              </td>
-            </tr>
-          ))}
-        </Table>
-      )}
+      {({ what, dueAt, periodMs, name, cron, months, timeZone }) => [
+        <td class="what">
+          <WorkTitle service={serviceIn(what)} text={shownWithKeys(what)} />
+          {name !== undefined && <div class="soft">{shown(name)}</div>}
+        </td>,
+        <td>{timeText(dueAt)}</td>,
+        <td>
+          {timeZone !== undefined
+            ? `${cron ?? (months === 1 ? "every month" : `every ${months} months`)} in ${timeZone}`
+            : periodMs > 0
+              ? `every ${spanText(periodMs)}`
+              : "once"}
+        </td>,
+      ]}
     </List>
   );
 }

@@ -50,6 +50,14 @@ for (const framework of [undefined, "express", "hono", "next"]) {
       await click("#apples");
       const pictures = process.env["MACEKEN_PICTURES"];
       if (pictures !== undefined) writeFileSync(join(pictures, `${framework}-${node}.png`), await browser.picture());
+      if (node === "orders") {
+        await browser.visit("about:blank");
+        await browser.visit(url);
+        // The first sum has the figures of both nodes, and the order that has waited in the page still arrives.
+        let sum: RegExpExecArray | null = null;
+        await project.until("a sum", async () => (sum = /(\d+) ordered/.exec(await text())) !== null);
+        assert.ok(Number(sum![1]) >= orders, sum![0]);
+      }
       await shows(new RegExp(`running[^]*running[^]*${++orders} ordered \\+ ${150 - orders} in stock`));
     }
     while (orders < 6) {
@@ -65,6 +73,15 @@ for (const framework of [undefined, "express", "hono", "next"]) {
       await demandOnlyThePage(url);
       await browser.visit(await browser.evaluate("document.querySelector('#orders li a').href"));
       await shows(/History of customers\/ann\/orders\/1[^]*create[^]*ship[^]*isShipped = true/);
+      await browser.evaluate(`location.hash = "turns"`);
+      await shows(/\.ship/);
+      const turns = await browser.evaluate<string[]>(
+        `[...document.querySelectorAll(".turn")].map((e) => e.textContent)`,
+      );
+      for (const turn of turns.slice(0, 14)) {
+        await browser.evaluate(`location.hash = "state?turn=${turn}"`);
+        await shows(new RegExp(`after turn ${turn}\\D[^]*customers/ann Customer`));
+      }
     }
     await project.kill();
     assert.match(await project.run(["--import", "maceken/register", "--test", "--test-reporter=spec"]), /pass [23]\n/);

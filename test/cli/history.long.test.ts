@@ -267,3 +267,9 @@ async function followThroughParts(log?: string): Promise<void> {
   await Promise.all(split.shops.map(({ node }) => node.stop()));
   assert.deepEqual(await readBoth(), running);
 }
+
+test("the JSON shows a ref by the path of its key", async () => {
+  await order("a b").browse();
+  const { entries } = await history('orders/"a b"');
+  assert.equal(entries.findLast(({ type }: any) => type === "answer").value, 'shop/orders/"a b"');
+});

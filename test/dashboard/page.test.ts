@@ -268,7 +268,9 @@ describe("in a browser", {
     await drop();
     await until(/There are no dead letters/);
     assert.equal(await focused(), "Dead letters");
-    assert.deepEqual((await said()).slice(-2), [`Letter ${old} is dropped`, `Letter ${fresh} is dropped`]);
+    // On a busy machine, the warning about the call that waits may come in between.
+    const results = (await said()).filter((text) => text.startsWith("Letter"));
+    assert.deepEqual(results, [`Letter ${old} is dropped`, `Letter ${fresh} is dropped`]);
   });
 
   test("a node that is silent is named once, and a turn that somebody reads stays", async () => {
@@ -280,15 +282,16 @@ describe("in a browser", {
     const { length } = await said();
     await browser.evaluate("window.ask = fetch; window.fetch = () => Promise.reject(new TypeError('away'))");
     await node.client("bank").put("carl", 1);
-    await becomes(`said.length > ${length}`);
-    await becomes("/for [2-9] s/.test(document.querySelector('.trouble').textContent)");
+    // By then, the page and its view have both failed to ask, and the notice has counted some seconds.
+    await until(/cannot be reached, for (?![01] s|\d+ ms).*The node does not answer/s);
     await browser.evaluate("window.fetch = ask");
     await until(/Newer turns follow/);
+    await untilSo("the node is back", async () => (await said()).slice(length).includes("The node answers again"));
     assert.equal(await focused(), read);
     const silence = (await said()).slice(length).filter((text) => text.startsWith("The node"));
     assert.match(
       silence.join("; "),
-      /^The node has ended, or cannot be reached, for \d+ s[^;]*; The node answers again$/,
+      /^The node has ended, or cannot be reached, for \d+ \w+[^;]*; The node answers again$/,
     );
   });
 

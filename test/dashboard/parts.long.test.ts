@@ -4,9 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { Carts, token } from "../cli/parts-app.ts";
+import { startNode } from "#maceken/index.js";
+import { Carts, keyIn, token } from "../cli/parts-app.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
+import { Operator } from "./operator.ts";
+import troubleApp from "./trouble-app.ts";
 
 const program = findBrowser();
 const skip = program === undefined && process.env["CI"] === undefined && "there is no Chromium";
@@ -87,4 +91,45 @@ test("one page shows all parts, and leads to the views and buttons of each", { s
   await shows(/Part 3 does not answer.*Part 3\s+no answer/s);
   await click("header a", "Data");
   await shows(new RegExp(`The rows of part 3 are missing.*${keys[2]}`, "s"));
+});
+
+test("each field and link finds a key of another part", { skip }, async () => {
+  const options = { app: troubleApp, name: "shop", data: scratchDirectory("parts"), admin: "127.0.0.1:0", onNote() {} };
+  const nodes = await Promise.all([0, 1, 2, 3].map((part) => startNode({ ...options, part: `${part}/4` })));
+  after(() => Promise.all(nodes.map((node) => node.stop())));
+  const id = keyIn(3, 4, "ä.");
+  const path = `pays/${id}`;
+  const pay = nodes[0]!.client("pays")(id);
+  await pay.wait();
+  await pay.start();
+  const operator = await Operator.visit(`http://127.0.0.1:${nodes[1]!.address.admin!.port}/`);
+  const row = new RegExp(RegExp.escape(path));
+  const isInItsPart = (): Promise<string> => operator.sees(/^Part 3/, "main nav [aria-current]");
+  for (const view of ["calls", "dead", "timers", "turns"]) {
+    await operator.open(view, { part: "1" });
+    await operator.enter(view === "turns" ? /^Show only/ : /^Kind, owner or key/, path);
+    await operator.sees(row, "tbody, .turns");
+    await isInItsPart();
+    if (view === "turns") assert.equal(await operator.browser.evaluate("document.activeElement.value"), path);
+    await operator.press("main nav a", /^Part 2/);
+    await operator.sees(/^Part 2/, "main nav [aria-current]");
+  }
+  await operator.open("calls", { service: "pays", part: "2" });
+  await operator.sees(/Nothing matches the filter in part 2/);
+  await operator.open("state", { path: `${path}.book` });
+  await operator.sees(/notes Map/);
+  await operator.open("state", { part: "0" });
+  await operator.enter(/^Find/, path);
+  await operator.sees(/in all parts/);
+  await operator.press(".found a", row);
+  await operator.sees(/isBroken true/);
+  await isInItsPart();
+  await operator.open("data", { key: path });
+  await operator.press("a", /^Dead letters/);
+  await operator.press("td > button", /^Drop/);
+  await operator.sees(new RegExp(`^Drop letter 3/\\d+, Pay.run of ${row.source}`), ":popover-open");
+  await operator.open("find", { word: path });
+  await operator.press(".hits a", /^timer/);
+  await operator.sees(row, "tbody");
+  assert.match(await operator.browser.evaluate("location.hash"), /service=pays/);
 });

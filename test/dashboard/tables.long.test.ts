@@ -156,7 +156,7 @@ test("links lead from kinds and lists to rows, owners and keys, and no key wakes
   await click('"open"');
   await shows(/Only the group "open".*"ticket 22"/s);
   await click("Next page");
-  await shows(/"ticket 2"\s+First page\s*$/);
+  await shows(/"ticket 2"\s+First page\s+Previous page\s*$/);
   await search("TICK 10", 1);
   await shows(/Only the group "open"[^"]*"open"[^"]*"ticket 108".*"ticket 10"\s*$/s);
 

@@ -172,6 +172,13 @@ export class Browser {
     await resumed;
   }
 
+  /** Moves the mouse to a point of the window, and with `clicks` clicks whatever is there. */
+  async point({ x, y }: { readonly x: number; readonly y: number }, clicks = false): Promise<void> {
+    await this.#ask("Input.dispatchMouseEvent", { type: "mouseMoved", x, y });
+    for (const type of clicks ? ["mousePressed", "mouseReleased"] : [])
+      await this.#ask("Input.dispatchMouseEvent", { type, x, y, button: "left", clickCount: 1 });
+  }
+
   async resize(size: { readonly width: number; readonly height: number }): Promise<void> {
     await this.#ask("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
   }

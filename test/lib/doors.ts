@@ -524,6 +524,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "control-socket",
     "conversation",
     "crash-note-file",
+    "dashboard-commands",
     "dashboard-data",
     "database-commands",
     "dead-letters",

@@ -153,9 +153,9 @@ test("the first page names handlers that are slow or fail, a stuck call, a full 
   const { kernel } = nodeInternals(node);
   await until("a dead letter", () => kernel.view.state.dead.size > 0);
   await until("the peer is unreachable", () => kernel.view.peers.reachOf("depot").state === "unreachable");
-  const { attention, counters, refuses } = await answer({ command: "overview" });
+  const { attention, executed, refuses } = await answer({ command: "overview" });
   assert.equal(refuses, null);
-  assert.ok(counters.turns > 3);
+  assert.ok(executed > 3);
   const said = attention.map(({ what, why }: { what: string; why: string }) => `${what}: ${why}`).join("\n");
   assert.match(said, /^depot is away: it cannot be reached: connect ECONNREFUSED.*; 3 messages wait for it$/m);
   assert.match(said, /^shop\.think is slow: it ran for \S+ s /m);

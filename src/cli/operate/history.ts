@@ -16,7 +16,7 @@ import {
   whyNotFound,
   withoutLaterEntries,
 } from "../../node/operators/history-client.ts";
-import { formatAwaited, formatElapsed, formatEntry } from "../../observe/state/history-text.ts";
+import { formatAwaited, formatElapsed, formatEntry, formatRecorded } from "../../observe/state/history-text.ts";
 import { partOfTypedKey } from "../../observe/format/typed-keys.ts";
 import type { CalleeHistory } from "../../observe/state/history-of-call.ts";
 import type { HistoryEntry, KeyHistory } from "../../observe/state/history.ts";
@@ -159,9 +159,9 @@ function flatten({ entries, isGuessed }: JoinedHistory, depth = 0): FlatEntry[] 
   ]);
 }
 
-/** Leaves out the fields that only serve to link entries. */
-function entryAsJson({ depth, call, isDirect, ...entry }: FlatEntry): object {
-  return entry;
+/** Leaves out the fields that only serve to link entries, and shows refs by the paths of their keys. */
+function entryAsJson({ depth, call, isDirect, ...entry }: FlatEntry): unknown {
+  return JSON.parse(formatRecorded(entry)!);
 }
 
 function waitAsJson(wait: FollowedWait): object {

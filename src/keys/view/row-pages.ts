@@ -16,6 +16,7 @@ import {
   positionOfRow,
   rowsIn,
   splitPosition,
+  startOfWords,
   valueOfRow,
   withoutValue,
 } from "../../lists/rows/row-format.ts";
@@ -54,6 +55,8 @@ export interface FoundRow {
   /** An array for a compound order. */
   readonly order: Sortable | readonly Sortable[];
   readonly cursor: string;
+  /** Whether the row has the field `text`, in which a search looks. */
+  readonly hasText: boolean;
   /** Throws if only the program can decode the row. */
   value(): unknown;
 }
@@ -165,5 +168,6 @@ function decodeRow(row: string, { isGlobal }: StoredList, kinds: Kinds, kind: Ki
   const params = [...owner, ...values.params] as string[];
   const service = kinds.nameOf({ kind, params });
   const cursor = escapeText(groupText + position);
-  return { service, params, group, order, cursor, value: () => valueOfRow(row, groupText) };
+  const hasText = startOfWords(row, groupText.length + position.length + 1) < row.length;
+  return { service, params, group, order, cursor, hasText, value: () => valueOfRow(row, groupText) };
 }

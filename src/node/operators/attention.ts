@@ -6,7 +6,7 @@
 import { statfsSync } from "node:fs";
 import { type DurablePromise, pending } from "../../async/durable-promise.ts";
 import { firstLine, MaceKenError } from "../../base/error.ts";
-import { splitHandler } from "../../base/service-key.ts";
+import { formatName, splitHandler } from "../../base/service-key.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
@@ -24,13 +24,13 @@ import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { adviceIfFailing, adviceIfSlow } from "../watching/own-handlers.ts";
 import { handlerLabelOf } from "../watching/service-labels.ts";
-import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
+import { type FailingHandlers, maxFailing, type TurnStopwatch, type SlowTurn } from "../watching/turn-stopwatch.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
 import { inSlices } from "../process/slices.ts";
 import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
-import { canRetryLetter } from "./dead-letters.ts";
+import { type LetterSort, sortOfLetter } from "./dead-letters.ts";
 import { resumeCommand } from "../../observe/format/pauses.ts";
 import { mismatchNotice, mismatchReports } from "./mismatch-reports.ts";
 import { framesBelow, titleOfFrame } from "../../async/suspended-calls.ts";
@@ -102,47 +102,45 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   return found.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
 }
 
-/** Whether a letter of a sleeping key can be retried. The overview is polled, and must not read these keys each time. */
-const retriableAsleep = new WeakMap<DeadLetter, boolean>();
+/** The overview is polled, and must not read the sleeping keys of letters each time. */
+const sortsAsleep = new WeakMap<DeadLetter, LetterSort>();
+
+const letterNotices: Readonly<Record<LetterSort, readonly [title: string, why: string, remedy: string]>> = {
+  failed: [
+    "",
+    "messages that failed at every try. Callers may wait for them",
+    "Repair what their errors name, and then retry them.",
+  ],
+  cancelled: [
+    " whose call was cancelled",
+    "calls that were held after a failure, and then cancelled",
+    "Nothing waits for them any more, so drop them.",
+  ],
+  ended: [
+    " whose call has ended",
+    "calls that an error has ended, and that cannot run again",
+    "Repair what their errors name, finish their work if it is still wanted, and then drop them.",
+  ],
+  lost: [
+    " that cannot run again",
+    "messages that a peer may have missed because of a restore or lost data, or whose code is gone",
+    "See whether their work was done, repeat it if not, and then drop them.",
+  ],
+};
 
 async function deadLetters(kernel: KernelView): Promise<Attention[]> {
   const { state } = kernel;
-  let failed = 0;
-  let final = 0;
+  const counts = { failed: 0, cancelled: 0, ended: 0, lost: 0 };
   await inSlices(state.dead.values(), (letter) => {
     if (isRetriedByNode(state, letter)) return;
-    const isAbsent = absentServiceOf(state, letter) !== undefined;
-    const canRetry = (isAbsent ? retriableAsleep.get(letter) : undefined) ?? canRetryLetter(kernel, letter);
-    if (isAbsent) retriableAsleep.set(letter, canRetry);
-    if (canRetry) failed++;
-    else final++;
+    const sortOf = (): LetterSort => sortOfLetter(kernel, letter);
+    counts[absentServiceOf(state, letter) === undefined ? sortOf() : sortsAsleep.getOrInsertComputed(letter, sortOf)]++;
   });
-  const some = (count: number, more: string, why: string, remedy: string): Attention[] =>
-    count === 0
-      ? []
-      : [
-          {
-            level: "warn",
-            what: `${count} dead ${count === 1 ? "letter" : "letters"}${more}`,
-            why,
-            remedy,
-            see: "dead",
-          },
-        ];
-  return [
-    ...some(
-      failed,
-      "",
-      "messages that failed at every try. Callers may wait for them",
-      "Repair what their errors name, and then retry them.",
-    ),
-    ...some(
-      final,
-      " that cannot run again",
-      "messages that a peer may have missed because of a restore or lost data, or whose code is gone",
-      "See whether their work was done, repeat it if not, and then drop them.",
-    ),
-  ];
+  return Object.entries(letterNotices).flatMap(([sort, [title, why, remedy]]) => {
+    const count = counts[sort as LetterSort];
+    const what = `${count} dead ${count === 1 ? "letter" : "letters"}${title}`;
+    return count === 0 ? [] : { level: "warn", what, why, remedy, see: "dead" };
+  });
 }
 
 function freeBytesOf(directory: string): number {
@@ -312,16 +310,21 @@ export function* peerNames({ channels, options: { peering } }: KernelView): Iter
 
 function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
   const all = failing.lately(nowMs);
-  const found = all.slice(0, maxOfKind).map(
-    ({ handler, count, sinceMs, lastMs, error }): Attention => ({
+  const found = all.slice(0, maxOfKind).map(({ group, handlers, count, sinceMs, lastMs, error }): Attention => {
+    const keyCount = `${handlers.length === maxFailing ? "at least " : ""}${handlers.length}`;
+    const keys = handlers
+      .slice(0, 5)
+      .map((handler) => formatName(handler.split(" of ")[1] ?? splitHandler(handler).service));
+    const times = count === 1 ? "once" : `${count} times in ${span(lastMs - sinceMs)}`;
+    return {
       level: "warn",
-      what: `${handler} fails`,
-      why: `${firstLine(error)}; ${count === 1 ? "once" : `${count} times in ${span(lastMs - sinceMs)}`}, last ${span(nowMs - lastMs)} ago`,
+      what: keys.length === 1 ? `${handlers[0]} fails` : `${group} fails in ${keyCount} keys`,
+      why: `${firstLine(error)}; ${times}, last ${span(nowMs - lastMs)} ago${keys.length === 1 ? "" : `, in keys such as ${keys.join(", ")}`}`,
       remedy:
-        adviceIfFailing(handler) ??
-        "Its changes were undone. The node's notes have the stack; repair the code, and deploy a new version. Then retry its dead letters.",
-    }),
-  );
+        adviceIfFailing(handlers[0]!) ??
+        "Its changes were undone. The node's notes have the stack; repair the data, or the code in a new version. Then retry its dead letters.",
+    };
+  });
   const more = all.length - found.length;
   if (more > 0)
     found.push({

@@ -4,15 +4,18 @@
  */
 import { performance } from "node:perf_hooks";
 import { compareTexts } from "../../base/first-items.ts";
+import { formatName } from "../../base/service-key.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { partOfTypedKey, serviceTextsIn, storedNamesOf, typedSegments } from "../../observe/format/typed-keys.ts";
 import { keySummary, type KeyTable, keyTable, namedKey, tablePageRows } from "../../observe/key-table.ts";
 import { inSlices } from "../process/slices.ts";
-import { keyCommands, mergePages } from "./key-commands.ts";
+import { keyCommands, mergePages, rowArguments } from "./key-commands.ts";
 import { validateWord } from "../../observe/format/word-match.ts";
 import {
   type AnyRow,
   type Check,
+  type CheckedArgs,
   type Checks,
-  exactly,
   findRow,
   invalidRequest,
   optional,
@@ -25,10 +28,9 @@ import {
   type NodeWriter,
 } from "./command-row.ts";
 import { commandTable, inspectArguments } from "./command-table.ts";
-import type { ListTable, ListTableQuery, OfParts, Overview, PeersFound } from "./dashboard-data.ts";
-import type { NodeFindings } from "./find-client.ts";
+import type { ListTable, OfParts, StateFound } from "./dashboard-data.ts";
+import type { Dashboard } from "./dashboard.ts";
 import { type AskedParts, mergeFindings, mergeOverviews, tableGaps } from "./merge-dashboards.ts";
-import type { PastQuestion } from "./past.ts";
 
 /**
  * An answer that is JSON already. The thread that reads earlier states from the log (past-thread.ts) serializes its
@@ -42,29 +44,17 @@ export class JsonText {
   }
 }
 
-/** What the dashboard of one process offers to its commands (dashboard.ts). */
-export interface DashboardNode {
-  /** The listings of this reader have short pages, and let turns run during a scan. */
-  readonly reader: NodeReader;
-  /** Answers as the control socket does. */
-  control(request: unknown): Promise<unknown>;
-  overview(): Promise<Overview>;
-  findPeers(text: string, skip: number): Promise<PeersFound>;
-  find(word: string): Promise<NodeFindings>;
-  askPast(question: PastQuestion): Promise<JsonText>;
-}
-
 /** How a node with parts routes a command. */
 interface Routing {
   /** How long a broadcast waits for each part. */
   readonly timeoutMs?: number;
   /** The part that answers if the request names none. Without this, such a request is refused. */
   readonly defaultPart?: number;
-  /** The command goes to the part that has the key in its argument `service` (stored) or `key` (typed). */
+  /** The command goes to the part that has the key in its argument `service` or `key`, typed or stored. */
   readonly isAboutKey?: true;
 }
 
-export type DashboardRow = AnyRow<DashboardNode, AskedParts> & Routing;
+export type DashboardRow = AnyRow<Dashboard, AskedParts> & Routing;
 
 /** Figures are polled, so a late answer is not worth waiting for. */
 export const figuresTimeoutMs = 3_000;
@@ -92,8 +82,14 @@ function readKeys<T>(names: Iterable<T>, visit: (name: T) => void): Promise<void
 const listRows = keyCommands["list rows"];
 type ListRowsQuery = Parameters<typeof listRows.answer>[1];
 
-/** The group comes from the page's address, so it may be any text. Errors: MK_USAGE. */
-function rowQueryOf({ group = "[]", ...query }: ListTableQuery): ListRowsQuery {
+/** The group is a JSON array of its first values. It comes from the page's address, so it may be any text. Errors: MK_USAGE. */
+function rowQueryOf({
+  group = "[]",
+  ...query
+}: {
+  readonly list: string;
+  readonly group?: string | undefined;
+}): ListRowsQuery {
   let values: ListRowsQuery["group"];
   try {
     values = JSON.parse(group) as ListRowsQuery["group"];
@@ -105,7 +101,19 @@ function rowQueryOf({ group = "[]", ...query }: ListTableQuery): ListRowsQuery {
   return request;
 }
 
-const dashboardTable: Readonly<Record<string, DashboardRow>> = {
+function exists({ state, keys }: KernelView, name: string): boolean {
+  return state.services.has(name) || keys.has(name);
+}
+
+/** Of the services that a typed name may mean, the one that exists, or else the likeliest. */
+function storedNameOf(kernel: KernelView, typed: string): string {
+  const names = storedNamesOf(typed, kernel.keys.kinds);
+  return names.find((name) => exists(kernel, name)) ?? names[0] ?? typed;
+}
+
+const deadList: AnyRow<NodeReader> = commandTable["dead ls"];
+
+const dashboardTable = {
   overview: reads({
     arguments: {},
     answer: (node) => node.overview(),
@@ -116,7 +124,7 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
 
   find: reads({
     arguments: { word: searchWord },
-    answer: (node, { word }) => node.find(word),
+    answer: (node, { word }) => node.finder.find(word),
     merge: (answers, _, asked) => mergeFindings(answers, asked),
     isBroadcast: true,
     // This is longer than a part searches, and shorter than clients wait.
@@ -142,14 +150,7 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
   }),
 
   "list table": reads({
-    arguments: {
-      list: text,
-      owner: optional(text),
-      group: optional(text),
-      search: optional(text),
-      reverse: optional(exactly(true)),
-      after: optional(text),
-    },
+    arguments: { ...rowArguments, group: optional(text) },
     async answer({ reader }, query): Promise<OfParts<ListTable>> {
       const page = await listRows.answer(reader, rowQueryOf(query));
       const { kinds } = reader.kernel.keys;
@@ -164,7 +165,7 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
 
   key: reads({
     arguments: { service: text },
-    answer: ({ reader }, { service }) => keySummary(reader.kernel, service),
+    answer: ({ reader }, { service }) => keySummary(reader.kernel, storedNameOf(reader.kernel, service)),
     isAboutKey: true,
   }),
 
@@ -179,30 +180,76 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
   }),
 
   turns: reads({
-    arguments: { upTo: optional(naturalNumber) },
-    answer: (node, { upTo = Infinity }) =>
-      node.askPast({ command: "turns", upTo: Math.min(upTo, node.reader.kernel.durable) }),
+    arguments: { text: optional(text), upTo: optional(naturalNumber) },
+    answer(node, { text = "", upTo = Infinity }) {
+      const { kernel } = node.reader;
+      const name = storedNameOf(kernel, text);
+      // As a text, `orders/7` would also find `orders/77`.
+      const isKey = text.includes("/") ? kernel.keys.kinds.keyOf(name) !== undefined : exists(kernel, name);
+      return node.askPast({ command: "turns", text, ...(isKey && { name }), upTo: Math.min(upTo, kernel.durable) });
+    },
   }),
 
   search: reads({
     arguments: { text, turn: optional(naturalNumber) },
     isValid: ({ text }) => text !== "",
-    answer: (node, args) => node.askPast({ ...args, command: "search" }),
+    answer: async (node, args) =>
+      JSON.parse((await node.askPast({ ...args, command: "search" })).text) as OfParts<StateFound>,
+    merge: (answers, _, asked) => ({
+      found: answers.flatMap(({ part, answer }) => answer.found.map((value) => ({ ...value, part }))),
+      more: answers.some(({ answer }) => answer.more),
+      gaps: tableGaps(asked),
+    }),
+    isBroadcast: true,
+    timeoutMs: 60_000,
   }),
+
+  // Which part has the key or named service of a filter or of a path into the state. A kind is in all parts, so it has none.
+  "part of": reads({
+    arguments: { path: text },
+    answer({ reader: { kernel } }, { path }): { part?: number; isFound?: true } {
+      const { index = 0, count = 1 } = kernel.options.part ?? {};
+      if (serviceTextsIn(path).some((each) => exists(kernel, storedNameOf(kernel, each))))
+        return { part: index, isFound: true };
+      // A key that has ended, or whose first message has failed, may have turns and dead letters.
+      const [kind = "", owner = ""] = typedSegments(formatName(path));
+      return kernel.keys.kinds.find(kind) && /^[^:]/.test(owner) ? { part: partOfTypedKey(path, count) } : {};
+    },
+    merge: (answers) => (answers.find(({ answer }) => answer.isFound) ?? answers[0]!).answer,
+    isBroadcast: true,
+    timeoutMs: figuresTimeoutMs,
+  }),
+
+  "dead ls": {
+    ...deadList,
+    async answer(node: Dashboard, args: unknown) {
+      // A letter that fails again meanwhile is then in both lists, and not in neither.
+      const running = node.options.watch.failing.runningLetters();
+      return { ...((await deadList.answer(node.reader, args)) as object), running };
+    },
+  },
 
   // The page can also inspect the state after an earlier turn.
   inspect: reads({
     arguments: { ...inspectArguments, turn: optional(naturalNumber) },
     answer(node, args) {
       const request = { ...args, command: "inspect" } as const;
-      return args.turn === undefined ? node.control(request) : node.askPast(request);
+      return args.turn === undefined ? node.options.control(request) : node.askPast(request);
     },
   }),
 };
 
-interface DashboardSpec<C, Result> extends RowSpec<DashboardNode, C, Result, AskedParts>, Routing {}
+/** Questions that only the dashboard asks, or with further arguments. */
+export type DashboardRequest = {
+  [N in keyof typeof dashboardTable]: (typeof dashboardTable)[N] extends { readonly request?: infer Args }
+    ? { readonly command: N } & Args
+    : never;
+}[keyof typeof dashboardTable];
 
-function reads<C extends Checks, Result>(row: DashboardSpec<C, Result>): DashboardRow {
+/** `request` only carries the type of the arguments. */
+function reads<C extends Checks, Result>(
+  row: RowSpec<Dashboard, C, Result, AskedParts> & Routing,
+): DashboardRow & { readonly request?: CheckedArgs<C> } {
   return { ...row, writes: false } as DashboardRow;
 }
 
@@ -214,14 +261,14 @@ const reloadPage = "Load the page again.";
 
 /** The row for a request of the page, from either table. The request may be any JSON value, and is not validated. */
 export function findDashboardRow(request: unknown): DashboardRow | undefined {
-  const own = findRow(dashboardTable, request);
+  const own = findRow<DashboardRow>(dashboardTable, request);
   if (own !== undefined) return own;
   const row = findRow<AnyRow<NodeWriter>>(commandTable, request);
   if (row === undefined) return undefined;
   if (row.listField !== undefined)
     return { ...row, answer: (node, args) => (row as AnyRow<NodeReader>).answer(node.reader, args) };
   // `control` validates the request.
-  return { ...row, arguments: {}, isValid: () => true, answer: (node, args) => node.control(args) };
+  return { ...row, arguments: {}, isValid: () => true, answer: (node, args) => node.options.control(args) };
 }
 
 /** Errors: MK_USAGE, MK_HTTP_BAD_REQUEST. */
@@ -230,7 +277,7 @@ export function validateForPage(row: DashboardRow, request: unknown): void {
 }
 
 /** Returns the answer as JSON. Errors: MK_USAGE, and those of the command. */
-export async function answerPage(node: DashboardNode, request: unknown): Promise<string> {
+export async function answerPage(node: Dashboard, request: unknown): Promise<string> {
   if (!text.accepts((request as { readonly command?: unknown } | null)?.command)) throw invalidRequest(reloadPage);
   const row = findDashboardRow(request);
   if (row === undefined) throw unknownCommand();

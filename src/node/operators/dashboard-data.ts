@@ -3,8 +3,9 @@ import type { KeyFigures } from "../../observe/state/key-figures.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
-import type { KeyTableQuery, NamedKey } from "../../observe/key-table.ts";
+import type { NamedKey } from "../../observe/key-table.ts";
 import type { RowPage, RowReport } from "../../observe/state/row-pages.ts";
+import type { FoundValue } from "../../observe/state/search-state.ts";
 import type { LoadPoint } from "../watching/load-history.ts";
 
 export type { LoadPoint };
@@ -51,12 +52,9 @@ export interface Overview extends KeyFigures {
   /** Why requests are refused; null if they are not. */
   readonly refuses: string | null;
   readonly attention: readonly Attention[];
-  /** The counters only grow while the process runs. */
-  readonly counters: Readonly<
-    Record<"turns" | "failures" | "sent" | "received" | "slowTurns" | "logBytes" | "syncs", number>
-  >;
+  /** They only grow while the process runs. */
   readonly turnTimes: readonly TimesOf[];
-  readonly syncTimes: TimesOf;
+  /** `timers` leaves out those of sleeps and time limits, as their listing does. */
   readonly waiting: Readonly<Record<"calls" | "timers" | "effects" | "deferred" | "dead" | "messages", number>>;
   readonly heapBytes: number;
   /** The load of the last minutes, the oldest first. */
@@ -109,39 +107,20 @@ export interface TurnsFound {
   readonly turns: readonly TurnDescription[];
   /** Turns up to this one are not in the log any more. */
   readonly snapshotTurn: number;
+  /** The earliest turn that this page covers. */
+  readonly from: number;
 }
 
-/** The turns of one key among those from `from` on, each with only that key's changes. */
-export interface KeyTurns extends TurnsFound {
-  readonly from: number;
+export interface StateFound {
+  readonly found: readonly (FoundValue & { readonly part?: number })[];
+  readonly more: boolean;
+  /** The turn whose state was searched. Absent if that of several parts was. */
+  readonly turn?: number;
 }
 
 export interface ListTable extends RowPage {
   readonly rows: readonly (RowReport & NamedKey)[];
 }
 
-export interface ListTableQuery {
-  readonly list: string;
-  readonly owner?: string | undefined;
-  /** The first values of the group, as a JSON array. */
-  readonly group?: string | undefined;
-  readonly search?: string | undefined;
-  readonly reverse?: true | undefined;
-  readonly after?: string | undefined;
-}
-
 /** A table that was merged from those of a node's parts. `gaps` has a sentence for each part whose rows are missing. */
 export type OfParts<Table> = Table & { readonly gaps?: readonly string[] };
-
-/** Questions that only the dashboard asks. Those about the past are answered from the log. */
-export type DashboardRequest =
-  | { readonly command: "overview" }
-  | { readonly command: "peers find"; readonly text?: string; readonly skip?: number }
-  /** The turns up to `upTo`, or the last ones. */
-  | { readonly command: "turns"; readonly upTo?: number }
-  | ({ readonly command: "key table" } & KeyTableQuery)
-  | ({ readonly command: "list table" } & ListTableQuery)
-  | { readonly command: "key"; readonly service: string }
-  | { readonly command: "key turns"; readonly service: string; readonly upTo?: number | undefined }
-  | { readonly command: "find"; readonly word: unknown }
-  | { readonly command: "search"; readonly text: string; readonly turn?: number };

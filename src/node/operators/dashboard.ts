@@ -3,18 +3,17 @@
  * are read from the log by a thread (past.ts), so that no question delays turns for more than some milliseconds.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { Histogram, Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReport } from "../../observe/state/peers.ts";
+import { isOfProgram } from "../../observe/state/timers.ts";
 import { attentionOf, peerNames, type Watched } from "./attention.ts";
 import type { NodeReader, ReadLimits } from "./command-row.ts";
-import { answerPage, type DashboardNode, JsonText } from "./dashboard-commands.ts";
-import type { Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
-import type { NodeFindings } from "./find-client.ts";
+import { answerPage, JsonText } from "./dashboard-commands.ts";
+import type { Overview, PeersFound } from "./dashboard-data.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
@@ -36,19 +35,20 @@ const pageLimits: ReadLimits = { maxMeasured: 0, maxSleepers: 0, maxEntries: 50,
 /** An overview is cached this long, because several people may have the page open. */
 const overviewMs = 1_000;
 
-export class Dashboard implements DashboardNode {
+export class Dashboard {
+  /** The listings of this reader have short pages, and let turns run during a scan. */
   readonly reader: NodeReader;
-  readonly #options: DashboardOptions;
+  readonly options: DashboardOptions;
   readonly #past: Past | undefined;
-  readonly #finder: Finder;
+  readonly finder: Finder;
   #overview: Promise<Overview> | undefined;
   #overviewAtMs = 0;
 
   constructor(options: DashboardOptions) {
-    this.#options = options;
+    this.options = options;
     this.reader = { kernel: options.kernel, limits: pageLimits, process: {} };
     this.#past = options.directory === undefined ? undefined : new Past(options.directory);
-    this.#finder = new Finder(options, async (question) => (await this.askPast(question)).text);
+    this.finder = new Finder(options, async (question) => (await this.askPast(question)).text);
   }
 
   /** Returns the answer as JSON. Errors: MK_USAGE, and those of the commands. */
@@ -56,16 +56,8 @@ export class Dashboard implements DashboardNode {
     return answerPage(this, request);
   }
 
-  control(request: unknown): Promise<unknown> {
-    return this.#options.control(request);
-  }
-
   findPeers(text: string, skip: number): Promise<PeersFound> {
-    return findPeers(this.#options.kernel, text, skip);
-  }
-
-  find(word: string): Promise<NodeFindings> {
-    return this.#finder.find(word);
+    return findPeers(this.options.kernel, text, skip);
   }
 
   async stop(): Promise<void> {
@@ -83,7 +75,7 @@ export class Dashboard implements DashboardNode {
   overview(): Promise<Overview> {
     if (this.#overview === undefined || wallMs() - this.#overviewAtMs > overviewMs) {
       this.#overviewAtMs = wallMs();
-      this.#overview = overviewOf(this.#options);
+      this.#overview = overviewOf(this.options);
     }
     return this.#overview;
   }
@@ -91,13 +83,17 @@ export class Dashboard implements DashboardNode {
 
 async function overviewOf(options: DashboardOptions): Promise<Overview> {
   const { kernel, refuses } = options;
-  const { state, counters, executed, durable } = kernel;
+  const { state, executed, durable } = kernel;
   const atMs = wallMs();
   const attention = await attentionOf(options, atMs);
-  const { log, turnTimes, slowTurns = 0, parts } = options.figures();
+  const { turnTimes, parts } = options.figures();
   let messages = 0;
   await inSlices(kernel.channels.outboxes(), ({ length }) => {
     messages += length;
+  });
+  let timers = kernel.keys.asleep.countWork(["timer"]);
+  await inSlices(state.timers.values(), (timer) => {
+    if (isOfProgram(timer)) timers++;
   });
   const unawaitedCalls = UnawaitedCalls.of(kernel).count() ?? kernel.keys.asleep.countWork(["unawaitedCall"]);
   const totals = kernel.keys.totals();
@@ -113,20 +109,10 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     durable,
     refuses: refuses() ?? null,
     attention,
-    counters: {
-      turns: counters.turns,
-      failures: counters.failures,
-      sent: counters.sent,
-      received: counters.received,
-      slowTurns,
-      logBytes: log?.counters.bytesWritten ?? 0,
-      syncs: log?.counters.syncs ?? 0,
-    },
-    turnTimes: timesByName(turnTimes),
-    syncTimes: timesOf("", log?.syncTimes ?? { counts: [], sum: 0 }),
+    turnTimes: Array.from(turnTimes?.byName ?? [], ([name, { counts, sum }]) => ({ name, counts, sum })),
     waiting: {
       calls: totals.suspended + unawaitedCalls,
-      timers: totals.timers,
+      timers,
       effects: totals.effects,
       deferred: state.deferred.size,
       dead: countLetters(state),
@@ -140,14 +126,6 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
 }
 
 const maxServices = 100;
-
-function timesByName(times: Histograms | undefined): TimesOf[] {
-  return Array.from(times?.byName ?? [], ([name, each]) => timesOf(name, each));
-}
-
-function timesOf(name: string, { counts, sum }: Pick<Histogram, "counts" | "sum">): TimesOf {
-  return { name, counts, sum };
-}
 
 const order = ["refused", "unreachable", "away", "connected", "resting"];
 

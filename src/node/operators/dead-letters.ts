@@ -17,11 +17,11 @@ import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { chooseByOwner } from "./effect-commands.ts";
-import { canRetry, jobOf, summarizeLetter } from "../../turn/work/letter-view.ts";
+import { canRetry, isHeldLetter, jobOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
 import { delay } from "../../base/timers-node.ts";
 import { stubCounts } from "../../turn/sorted/letter-entries.ts";
-import { mismatchOf } from "../../turn/state/letter-inputs.ts";
+import { mismatchOf, readLetter } from "../../turn/state/letter-inputs.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -51,15 +51,11 @@ export interface DeadLetterReport {
   readonly caller?: "told" | "waits";
   /** False if it can only be dropped, such as a message to a peer that was lost or restored. */
   readonly canRetry?: boolean;
+  /** Its call was held, and has been cancelled since. */
+  readonly isCancelled?: true;
   /** The earliest time at which a running node retries the letter by itself. Absent if it does not. */
   readonly retryAt?: string;
   readonly input: View;
-}
-
-export interface DeadLetterReports {
-  readonly letters: readonly DeadLetterReport[];
-  /** True if there are more letters after the last one. */
-  readonly more: boolean;
 }
 
 /**
@@ -144,17 +140,24 @@ export function deadLetterReport(id: number, kernel: KernelView, whole = false):
   const letter = kernel.keys.findLetter(id);
   if (letter === undefined) return undefined;
   const retryAt = kernel.resends.retryAt(id);
+  const sort = sortOfLetter(kernel, letter);
   return {
     ...describeLetter(id, kernel.keys.readLetter(letter).letter, whole),
-    canRetry: canRetryLetter(kernel, letter),
+    canRetry: sort === "failed",
+    ...(sort === "cancelled" && { isCancelled: true }),
     ...(retryAt === undefined ? {} : { retryAt: new Date(retryAt).toISOString() }),
   };
 }
 
+/** Only a letter that has "failed" can be retried. A "lost" one lacks its code, or may have reached its peer. */
+export type LetterSort = "failed" | "cancelled" | "ended" | "lost";
+
 /** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
-export function canRetryLetter({ keys }: KernelView, stored: DeadLetter): boolean {
+export function sortOfLetter({ keys }: KernelView, stored: DeadLetter): LetterSort {
   const { letter, state } = keys.readLetter(stored);
-  return state === undefined || canRetry(state, letter);
+  if (state === undefined || canRetry(state, letter)) return "failed";
+  const { kind } = readLetter(letter);
+  return kind === "endedCall" ? "ended" : kind === "heldCall" && !isHeldLetter(letter) ? "cancelled" : "lost";
 }
 
 /**
@@ -173,7 +176,7 @@ export async function operateOnLetters(
   let after = request.after ?? -1;
   const found = new Set<number>();
   // The check may need a read of the letter's sleeping key.
-  const isPossible = (letter: DeadLetter): boolean => !isRetry || canRetryLetter(kernel, letter);
+  const isPossible = (letter: DeadLetter): boolean => !isRetry || sortOfLetter(kernel, letter) === "failed";
   await inSlices(letterIds(kernel, request), (id) => {
     if (id === undefined) return;
     const letter = hasIds ? kernel.keys.findLetter(id) : undefined;

@@ -66,7 +66,7 @@ export function findAsleep({ keys }: KernelView, word: string, hits: Hits, maxMs
   const search = isContinued
     ? searches.get(word)!
     : { hits: new Hits(), after: "", searched: 0, isDone: false, askedAtMs: 0 };
-  if (!search.isDone) search.isDone = searchOn(keys, search, matchingWord(word), performance.now() + maxMs);
+  if (!search.isDone) search.isDone = searchOn(keys, search, matchingWord(word, keys.kinds), performance.now() + maxMs);
   search.askedAtMs = performance.now();
   searches.delete(word);
   if (isContinued || !search.isDone) searches.set(word, search);
@@ -109,7 +109,7 @@ export function findStored(
   { word, durable, outboxes }: StoredQuestion,
   withTurns: boolean,
 ): Hits {
-  const matches = matchingWord(word);
+  const matches = matchingWord(word, kernel.view.keys.kinds);
   const hits = new Hits();
   for (const location of searchState(kernel.view.state, matches, maxPerKind + 1).found) hits.add(valueHit(location));
   if (kernel.view.executed < durable)

@@ -43,6 +43,14 @@ const soughtCall: Check<SoughtCall> = {
   },
 };
 
+export const rowArguments = {
+  list: text,
+  owner: optional(text),
+  search: optional(text),
+  reverse: optional(exactly(true)),
+  after: optional(text),
+};
+
 export const keyCommands = {
   "keys ls": reads({
     arguments: { path: optional(text), after: optional(text), limit: pageLimit },
@@ -92,21 +100,14 @@ export const keyCommands = {
   }),
 
   "list rows": reads({
-    arguments: {
-      list: text,
-      owner: optional(text),
-      group: optional(listOf(sortable)),
-      search: optional(text),
-      reverse: optional(exactly(true)),
-      after: optional(text),
-      limit: pageLimit,
-    },
+    arguments: { ...rowArguments, group: optional(listOf(sortable)), limit: pageLimit },
     answer: ({ kernel, process }, args) => rowPage(kernel, process === undefined ? args : bounded(args), inSlices),
     merge(answers, { limit, reverse, search }) {
       const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
       const { entries, more } = mergePages(pages, limit, reverse ? (a, b) => compareRows(b, a) : compareRows);
       const list = merged(answers.map(({ answer }) => answer.list));
-      return { list, rows: entries, more, ...(search !== undefined && { search }) };
+      const hasText = answers.some(({ answer }) => answer.hasText);
+      return { list, rows: entries, more, hasText, ...(search !== undefined && { search }) };
     },
   }),
 

@@ -62,8 +62,7 @@ export async function mergeOverviews(answered: readonly PartAnswer<Overview>[], 
     {
       version: minOf,
       uptimeMs: minOf,
-      turnTimes: timesByName,
-      syncTimes: addedTimes,
+      turnTimes: joinedBy<TimesOf>(({ name }) => name, { counts: addedCounts }),
       history: addedHistories,
       dashboards: firstValue,
       ...keyFigureRules,
@@ -106,16 +105,11 @@ export function tableGaps({ shares }: AskedParts): string[] {
   );
 }
 
-function addedTimes(all: TimesOf[]): TimesOf {
-  const added = (lists: (readonly number[])[]): number[] =>
-    lists.reduce<number[]>((sums, list) => (list.length === 0 ? sums : list.map((n, i) => n + (sums[i] ?? 0))), []);
-  return merged(all, { counts: added });
-}
-
-function timesByName(lists: (readonly TimesOf[])[]): TimesOf[] {
-  const byName = new Map<string, TimesOf[]>();
-  for (const times of lists.flat()) byName.set(times.name, [...(byName.get(times.name) ?? []), times]);
-  return Array.from(byName.values(), addedTimes);
+function addedCounts(lists: (readonly number[])[]): number[] {
+  return lists.reduce<number[]>(
+    (sums, list) => (list.length === 0 ? sums : list.map((n, i) => n + (sums[i] ?? 0))),
+    [],
+  );
 }
 
 /** A notice that several parts have is shown once, with the list of those parts. */

@@ -6,6 +6,8 @@ import { parentPort, workerData } from "node:worker_threads";
 import { performance } from "node:perf_hooks";
 import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { topOfName } from "../../base/service-key.ts";
+import { formatPaths } from "../../observe/format/format-names.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import {
@@ -21,13 +23,13 @@ import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import { matchingText } from "../../observe/format/word-match.ts";
 import { commandTable } from "./command-table.ts";
 import { storedReader } from "./control-commands.ts";
-import type { KeyTurns, TurnsFound } from "./dashboard-data.ts";
+import type { TurnsFound } from "./dashboard-data.ts";
 import { continuesSearch, findStored } from "./find-stored.ts";
 import type { PastQuestion } from "./past.ts";
 
 const { directory } = workerData as { readonly directory: string };
 const maxTurns = 50;
-/** One question for the turns of a key searches this many turns of the node, and returns the last few. */
+/** One question for the turns of a key or a text searches this many turns of the node, and returns the last few. */
 const maxSearchedTurns = 50_000;
 const maxTurnsOfKey = 20;
 const maxFound = 100;
@@ -60,8 +62,17 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 });
 
 function answerTo(question: PastQuestion): unknown {
-  if (question.command === "turns") return turnsUpTo(question.upTo, maxTurns, (turn) => turn);
-  if (question.command === "key turns") return turnsOfKey(question.service, question.upTo);
+  if (question.command === "turns") {
+    const { upTo, text = "", name } = question;
+    const isChosen = name === undefined ? showsText(text) : concerns(name);
+    return turnsUpTo(upTo, text === "" ? maxTurns : maxSearchedTurns, maxTurns, (turn) =>
+      isChosen(turn) ? turn : undefined,
+    );
+  }
+  if (question.command === "key turns")
+    return turnsUpTo(question.upTo, maxSearchedTurns, maxTurnsOfKey, (turn) =>
+      narrowedTo(turn, (name) => name === question.service),
+    );
   if (question.command === "find") {
     const isBehind = (cached?.kernel.view.executed ?? 0) < question.durable;
     if (lastReadMs < quickMs.state && isBehind && !continuesSearch(question.word)) forgetState();
@@ -71,7 +82,12 @@ function answerTo(question: PastQuestion): unknown {
   const { kernel } = stateAt(question.turn);
   const answer =
     question.command === "search"
-      ? searchWithSleepers(kernel.view, matchingText(question.text), maxFound, maxSleeperSearchMs)
+      ? searchWithSleepers(
+          kernel.view,
+          matchingText(question.text, kernel.view.keys.kinds),
+          maxFound,
+          maxSleeperSearchMs,
+        )
       : commandTable.inspect.answer(storedReader(kernel.view), question);
   return { ...answer, turn: kernel.view.executed };
 }
@@ -94,33 +110,41 @@ function stateAt(turn: number | undefined): DirectoryState {
   return cached;
 }
 
-function turnsOfKey(service: string, upTo: number): KeyTurns {
-  const { turns, snapshotTurn } = turnsUpTo(upTo, maxSearchedTurns, (turn) =>
-    narrowedTo(turn, (name) => name === service),
-  );
-  const searchedFrom = Math.max(snapshotTurn, upTo - maxSearchedTurns) + 1;
-  const from = turns.length > maxTurnsOfKey ? turns[maxTurnsOfKey - 1]!.turn : searchedFrom;
-  return { turns: turns.slice(0, maxTurnsOfKey), snapshotTurn, from };
+function showsText(text: string): (turn: TurnDescription) => boolean {
+  const needle = text.toLowerCase();
+  return ({ turn, input, changes, kept, sent }) =>
+    String(turn) === text.replaceAll(",", "") ||
+    [input, ...[...changes, ...kept].map((each) => each.text), ...sent.map((each) => `${each.to}: ${each.text}`)].some(
+      (line) => formatPaths(line).toLowerCase().includes(needle),
+    );
 }
 
-/** The last ones that `select` returns, of the `count` turns up to `upTo`. */
+/** The keys below the key count too, and so do the messages to it. */
+function concerns(name: string): (turn: TurnDescription) => boolean {
+  const isChosen = (service = ""): boolean => service === name || topOfName(service) === name;
+  return (turn) => narrowedTo(turn, isChosen) !== undefined || turn.sent.some(({ service }) => isChosen(service));
+}
+
+/** The last `max` that `select` returns, of the `count` turns up to `upTo`. */
 function turnsUpTo(
   upTo: number,
   count: number,
+  max: number,
   select: (turn: TurnDescription) => TurnDescription | undefined,
 ): TurnsFound {
   const disk = new NodeDisk();
   const { manifest } = requireDirectory(disk, directory);
   const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);
   // Reading a large state for nothing would take long.
-  if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
-  const read = describeTurns(disk, directory, manifest, Math.max(1, upTo - count + 1));
+  if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn, from: snapshotTurn + 1 };
+  let from = Math.max(1, upTo - count + 1);
+  const read = describeTurns(disk, directory, manifest, from);
   const turns: TurnDescription[] = [];
   for (const whole of read.turns) {
     if (whole.turn > upTo) break;
     const turn = select(whole);
     if (turn === undefined) continue;
-    if (turns.length === maxTurns) turns.shift();
+    if (turns.length === max) from = turns.shift()!.turn + 1;
     const { asleep: _, ...shown } = turn;
     turns.push({
       ...shown,
@@ -128,5 +152,5 @@ function turnsUpTo(
       kept: turn.kept.slice(0, maxChangesPerTurn),
     });
   }
-  return { turns: turns.reverse(), snapshotTurn: read.snapshotTurn };
+  return { turns: turns.reverse(), snapshotTurn: read.snapshotTurn, from };
 }

@@ -14,7 +14,7 @@ import type { StoredQuestion } from "./find-stored.ts";
 /** `turn`: the state after this turn, or the last durable one. */
 export type PastQuestion =
   | StoredQuestion
-  | { readonly command: "turns"; readonly upTo: number }
+  | { readonly command: "turns"; readonly text?: string; readonly name?: string; readonly upTo: number }
   | { readonly command: "key turns"; readonly service: string; readonly upTo: number }
   | { readonly command: "search"; readonly text: string; readonly turn?: number | undefined }
   | (ControlRequest<"inspect"> & { readonly turn?: number | undefined });

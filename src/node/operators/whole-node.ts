@@ -3,7 +3,7 @@
  * (parts/part-commands.ts), and merges the shares by the command's row. A part that is away or late is shown as such, and delays nothing for long.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { type NodePart, partOfName } from "../../base/part.ts";
+import type { NodePart } from "../../base/part.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import { partOfTypedKey } from "../../observe/format/typed-keys.ts";
 import { partsMetricsText } from "../../observe/state/part-metrics.ts";
@@ -63,7 +63,8 @@ export class WholeNode {
   async answer(asked: unknown): Promise<string> {
     const { part, ...question } = (asked ?? {}) as { readonly part?: number };
     const row = findDashboardRow(question);
-    if (row?.isBroadcast === true) return JSON.stringify(await this.#broadcast(row, question));
+    // The number of a turn means something only in its part.
+    if (row?.isBroadcast === true && !("turn" in question)) return JSON.stringify(await this.#broadcast(row, question));
     // An ID means nothing without its part, so the index -1 has such a request refused.
     const index = row?.isAboutKey === true ? this.#partOfKey(row, question) : (part ?? row?.defaultPart ?? -1);
     return (await this.#ask(index, { command: "own dashboard", question }, onePartTimeoutMs)).text!;
@@ -72,8 +73,7 @@ export class WholeNode {
   #partOfKey(row: DashboardRow, question: object): number {
     validateForPage(row, question);
     const { service, key } = question as Readonly<Record<"service" | "key", string>>;
-    const { count } = this.#options.part;
-    return "key" in row.arguments ? partOfTypedKey(key, count) : partOfName(service, count);
+    return partOfTypedKey("key" in row.arguments ? key : service, this.#options.part.count);
   }
 
   /** Throws if no part answers, and if a command that writes has failed in any part. */

@@ -6,7 +6,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { Histograms, type Histogram } from "../../base/histogram.ts";
-import { formatHandler, splitHandler } from "../../base/service-key.ts";
+import { formatHandler, isPathName, splitHandler, upkeepService } from "../../base/service-key.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
@@ -141,10 +141,10 @@ export class TurnStopwatch implements TurnWatch {
     this.#runs = 0;
   }
 
-  failed(handler: string, error: unknown): void {
+  failed(handler: string, error: unknown, receiver?: string): void {
     const { service, method } = splitHandler(handler);
     const group = service === "" ? handler : nameOf(this.#labelOf(service), method);
-    this.failing.add(handler, error, wallMs(), group);
+    this.failing.add(withKey(handler, receiver), error, wallMs(), group);
   }
 
   #labelOf(service: string): string {
@@ -197,9 +197,7 @@ function nameOf(service: string, method: string): string {
   return service === "" ? method : `${service}.${method}`;
 }
 
-interface FailingHandler {
-  /** Such as `bank.transfer`; the last one of its group. */
-  readonly handler: string;
+interface Failures {
   readonly count: number;
   /** When the first and the last of these failures were, in ms since 1970. */
   readonly sinceMs: number;
@@ -208,25 +206,68 @@ interface FailingHandler {
   readonly error: string;
 }
 
+interface FailingGroup extends Failures {
+  /** Such as `orders.pay`. */
+  readonly group: string;
+  /** Such as `orders.--7.pay` or `Order.collect of orders.--7`, the latest first. */
+  readonly handlers: readonly string[];
+}
+
 /** A handler that has not failed for so long counts as repaired. */
 const forgottenAfterMs = 10 * 60_000;
+/** The limit for the keys of one group, and for retried letters. The oldest are forgotten first. */
+export const maxFailing = 1_000;
 
-/** Which handlers have thrown lately, and how often: for the dashboard. */
+/** For the dashboard: which handlers have thrown lately, and which dead letters run again. */
 export class FailingHandlers {
-  readonly #all = new Map<string, FailingHandler>();
+  readonly #groups = new Map<string, Map<string, Failures>>();
+  readonly #retried = new Map<number, () => boolean>();
 
   /** `group` is the label under which the failure is counted. The program's handlers bound the number of groups. */
   add(handler: string, error: unknown, nowMs: number = wallMs(), group: string = handler): void {
-    const known = this.#all.get(group);
+    const handlers = this.#groups.getOrInsertComputed(group, () => new Map());
+    const known = handlers.get(handler);
     const isOver = known === undefined || known.lastMs < nowMs - forgottenAfterMs;
     const [count, sinceMs] = isOver ? [1, nowMs] : [known.count + 1, known.sinceMs];
-    this.#all.set(group, { handler, count, sinceMs, lastMs: nowMs, error: messageOf(error) });
+    setLast(handlers, handler, { count, sinceMs, lastMs: nowMs, error: messageOf(error) });
   }
 
-  /** The handlers that have failed lately, the latest first. */
-  lately(nowMs: number): FailingHandler[] {
-    return [...this.#all.values()]
-      .filter(({ lastMs }) => lastMs >= nowMs - forgottenAfterMs)
-      .sort((a, b) => b.lastMs - a.lastMs);
+  /** The handler counts as repaired, until it fails again. */
+  repaired(handler: string, receiver?: string): void {
+    for (const handlers of this.#groups.values()) handlers.delete(withKey(handler, receiver));
   }
+
+  retried(id: number, isUnderWay: () => boolean): void {
+    setLast(this.#retried, id, isUnderWay);
+  }
+
+  /** The IDs of the retried letters that have neither succeeded nor failed for good. */
+  runningLetters(): number[] {
+    for (const [id, isUnderWay] of this.#retried) if (!isUnderWay()) this.#retried.delete(id);
+    return [...this.#retried.keys()];
+  }
+
+  /** The groups that have failed lately, the latest first. */
+  lately(nowMs: number): FailingGroup[] {
+    const groups = [...this.#groups].flatMap(([group, handlers]) => {
+      const recent = [...handlers].filter(([, { lastMs }]) => lastMs >= nowMs - forgottenAfterMs).reverse();
+      const count = recent.reduce((sum, [, each]) => sum + each.count, 0);
+      const sinceMs = Math.min(...recent.map(([, each]) => each.sinceMs));
+      return count === 0 ? [] : { ...recent[0]![1], count, sinceMs, group, handlers: recent.map(([name]) => name) };
+    });
+    return groups.sort((a, b) => b.lastMs - a.lastMs);
+  }
+}
+
+/** The handler of a job names only its class, so this adds its key. */
+function withKey(handler: string, receiver = ""): string {
+  return isPathName(receiver) && !isPathName(handler) && !handler.startsWith(upkeepService)
+    ? `${handler} of ${receiver}`
+    : handler;
+}
+
+function setLast<K, V>(map: Map<K, V>, key: K, value: V): void {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size > maxFailing) map.delete(map.keys().next().value!);
 }

@@ -1,7 +1,9 @@
 /** Decides whether a value is what an operator searches for. Tests one value, and not the values that it contains. */
 import { MaceKenError } from "../../base/error.ts";
 import { refAddress } from "../../codec/ref-value.ts";
+import type { Kinds } from "../../service/kinds.ts";
 import { formatNames } from "./format-names.ts";
+import { storedNamesOf } from "./typed-keys.ts";
 
 export type Matches = (value: unknown) => boolean;
 
@@ -16,24 +18,28 @@ export function validateWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQU
 }
 
 /** Matches strings and refs that contain the text in any case, and numbers and booleans that are written exactly like it. */
-export function matchingText(text: string): Matches {
+export function matchingText(text: string, kinds?: Kinds): Matches {
   const needle = text.toLowerCase();
-  return matching(needle, (each) => each.toLowerCase().includes(needle));
+  return matching(text, kinds, (each) => each.toLowerCase().includes(needle));
 }
 
 /** Like `matchingText`, but a number is not found within a longer one: 4005 is in `order-4005`, and not in `order-14005`. */
-export function matchingWord(word: string): Matches {
+export function matchingWord(word: string, kinds?: Kinds): Matches {
   const literal = word.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
   const pattern = new RegExp(
     `${/^\d/.test(word) ? "(?<!\\d)" : ""}${literal}${/\d$/.test(word) ? "(?!\\d)" : ""}`,
     "iu",
   );
-  return matching(word.toLowerCase(), (each) => pattern.test(each));
+  return matching(word, kinds, (each) => pattern.test(each));
 }
 
-function matching(whole: string, isIn: (text: string) => boolean): Matches {
+function matching(typed: string, kinds: Kinds | undefined, isIn: (text: string) => boolean): Matches {
+  const whole = typed.toLowerCase();
+  // The path of a key may share nothing with its stored name, as after its kind was renamed.
+  const [key] = kinds === undefined || !typed.includes("/") ? [] : storedNamesOf(typed, kinds);
   // The text may contain the stored name of a key, which an operator types as its caller wrote it.
-  const isInName = (text: string): boolean => isIn(text) || (text.includes(".-") && isIn(formatNames(text)));
+  const isInName = (text: string): boolean =>
+    text === key || isIn(text) || (text.includes(".-") && isIn(formatNames(text)));
   return (value) => {
     switch (typeof value) {
       case "string":

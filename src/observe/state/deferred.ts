@@ -23,13 +23,6 @@ export interface DeferredReport {
   readonly waitsFor: string;
 }
 
-export interface DeferredReports {
-  /** The oldest first. */
-  readonly deferred: readonly DeferredReport[];
-  /** Whether more follow the last one listed. */
-  readonly more: boolean;
-}
-
 export function deferredReport(id: number, kernel: KernelView): DeferredReport {
   const request = kernel.state.deferred.get(id)!;
   const { kind, name = kind } = request.sender;

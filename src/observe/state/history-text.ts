@@ -1,5 +1,6 @@
 /** The words for the entries of a history, for the terminal and the dashboard. Both escape the result themselves. */
 import { formatName } from "../../base/service-key.ts";
+import { timeUnits } from "../../base/span.ts";
 import type { HistoryEntry } from "./history.ts";
 
 const knownTypes: Readonly<Record<HistoryEntry["type"], true>> = {
@@ -24,16 +25,9 @@ export function isLaterEntry(entry: unknown): boolean {
   return typeof type === "string" && !Object.hasOwn(knownTypes, type);
 }
 
-const units = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["min", 60_000],
-  ["s", 1_000],
-] as const;
-
 /** `136 ms`, `2.5 s`, `3 h`. */
 export function formatElapsed(ms: number): string {
-  const [unit, size] = units.find(([, size]) => ms >= size) ?? ["ms", 1];
+  const [unit, size] = timeUnits.find(([, size]) => ms >= size) ?? ["ms", 1];
   const count = Math.max(0, ms) / size;
   return `${count < 10 && size > 1 ? Math.floor(count * 10) / 10 : Math.floor(count)} ${unit}`;
 }

@@ -12,7 +12,7 @@ import { typedSegments } from "../format/typed-keys.ts";
 import { compareTexts, type Scan } from "../../base/first-items.ts";
 import { type ListFigures, listFigures } from "./key-figures.ts";
 
-export interface RowReport extends Omit<FoundRow, "value"> {
+export interface RowReport extends Omit<FoundRow, "value" | "hasText"> {
   /** As plain JSON data. */
   readonly row: unknown;
 }
@@ -23,6 +23,8 @@ export interface RowPage {
   readonly more: boolean;
   /** Repeats the search of the query. */
   readonly search?: string;
+  /** Whether a search could find one of these rows. */
+  readonly hasText: boolean;
 }
 
 /** Returns the name under which the list is stored. Errors: MK_USAGE. */
@@ -43,7 +45,8 @@ export async function rowPage(kernel: KernelView, query: RowQuery, scan: Scan): 
   const { search } = query;
   const owner = query.owner && (await parameterOfOwner(kernel, list, query.owner, scan));
   const { items, more } = await kernel.keys.rows({ ...query, list, owner }, scan);
-  return { list: listFigures(kernel, list), rows: items.map(rowReport), more, ...(search !== undefined && { search }) };
+  const page = { list: listFigures(kernel, list), rows: items.map(rowReport), more };
+  return { ...page, hasText: items.some(({ hasText }) => hasText), ...(search !== undefined && { search }) };
 }
 
 /** An owner is typed as its parameter or as its path. A parameter may look like a path, and is meant if it has rows. */

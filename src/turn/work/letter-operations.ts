@@ -10,7 +10,7 @@ import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
 import { dropHeld, releaseHeld } from "./held-calls.ts";
-import { isHeldLetter, canRetry } from "./letter-view.ts";
+import { isHeldLetter, canRetry, effectOf, summarizeLetter } from "./letter-view.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 import { giveUp } from "./resending.ts";
 
@@ -54,6 +54,17 @@ export function retryLetter(turn: ActiveTurn, id: number, by: Retrier): void {
     retryCallback(turn, input);
   }
   removeLetter(state, id);
+  const failing = by === "operator" ? turn.ports.watch?.failing : undefined;
+  failing?.repaired(summarizeLetter(letter).what ?? "", letter.key);
+  failing?.retried(id, underWayTest(turn, letter));
+}
+
+/** Returns a test of whether the input that this turn has just made of the letter still waits or runs. */
+function underWayTest({ state, outputs }: ActiveTurn, letter: DeadLetter): () => boolean {
+  const key = effectOf(letter)?.key;
+  const { id = outputs.localIds.at(-1)!, dueAt } = (letter.input.kind === "timer" && outputs.timers.at(-1)) || {};
+  if (key !== undefined) return () => state.effects.has(key);
+  return dueAt === undefined ? () => state.local.has(id) : () => state.timers.get(id)?.dueAt === dueAt;
 }
 
 /** Letters of versions before 0.5.0 say it only in the text of their error. */

@@ -76,7 +76,7 @@ describe("a node whose keys sleep", () => {
     assert.deepEqual(await Promise.all(names.map(metric)), [5, 5, 0, 94, 2]);
     const { keys, waiting, sleep } = await ask({ command: "overview" });
     // Unlike the gauge, the dashboard also counts the call that nobody awaits.
-    assert.deepEqual([keys, waiting.timers, waiting.calls, sleep.peakBytes], [5, 94, 3, 2 * sleep.bytes]);
+    assert.deepEqual([keys, waiting.timers, waiting.calls, sleep.peakBytes], [5, 91, 3, 2 * sleep.bytes]);
   });
 
   test("a listing goes through the sleeping keys in pages, and wakes none", async () => {
