@@ -154,7 +154,7 @@ function Pages({ query, page, next }: PagesProps) {
     <p class="pages fixed">
       <a {...(first && { href: first })}>First page</a>
       <a {...(previous && { href: previous })}>Previous page</a>
-      <a {...(page?.more && { href: linkFor(next) })} onClick={() => sessionStorage.setItem(linkFor(next), own)}>
+      <a {...(page?.more && { href: linkFor(next), onClick: () => sessionStorage.setItem(linkFor(next), own) })}>
         Next page
       </a>
     </p>

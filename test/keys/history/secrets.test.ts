@@ -349,7 +349,7 @@ test("the walk that spares a copy overlooks no hidden member", () => {
     ),
   }));
   let spared = 0;
-  fc.assert(
+  void fc.assert(
     fc.property(fc.array(value, { maxLength: 3 }), fc.option(fc.array(name), { nil: undefined }), (args, names) => {
       if (mayHaveHidden(args, hides, "m", names)) return;
       spared++;
