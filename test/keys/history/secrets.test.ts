@@ -335,7 +335,7 @@ for (const [between, fieldName] of [
     await run.node.stop();
   });
 
-test("the walk that spares a copy overlooks no hidden member", () => {
+test("the walk that spares a copy overlooks no hidden member", async () => {
   const hides: Hides = (name, path) => name === "pin" || path.endsWith(".a.0.b");
   const name = fc.constantFrom("a", "b", "c", "pin");
   const { value } = fc.letrec((tie) => ({
@@ -349,7 +349,7 @@ test("the walk that spares a copy overlooks no hidden member", () => {
     ),
   }));
   let spared = 0;
-  void fc.assert(
+  await fc.assert(
     fc.property(fc.array(value, { maxLength: 3 }), fc.option(fc.array(name), { nil: undefined }), (args, names) => {
       if (mayHaveHidden(args, hides, "m", names)) return;
       spared++;
