@@ -55,7 +55,11 @@ export function dataRows({ tpcc, orders, lists }: Results): Row[] {
   ];
 }
 
-const scans = ["`best` of two words", "`sumBy` over all rows"];
+const firstScans = ["`best` of two words", "`sumBy` over all rows"];
+const scans = [
+  ...["two words", "a prefix", "a common word", "a phrase"].map((search) => `\`best\` of ${search}`),
+  ...["over all rows", "with a captured number", "with a new number each time"].map((sum) => `\`sumBy\` ${sum}`),
+];
 
 export function searchRows({ select }: Results): Row[] {
   return scans.flatMap((scan) =>
@@ -71,9 +75,10 @@ export function searchRows({ select }: Results): Row[] {
 }
 
 export function scanRows({ select }: Results): Row[] {
-  return scans.flatMap((scan) =>
-    rowsOf(select, [`${scan}, awake`, `${scan}, asleep`, `${scan}, asleep, the first in a process`]),
-  );
+  return rowsOf(select, [
+    ...firstScans.map((scan) => `${scan}, asleep, the first in a process`),
+    ...["awake", "asleep"].map((mode) => `editing a text in an indexed group, ${mode}, to another`),
+  ]);
 }
 
 export function pauseRows({ pause }: Results): Row[] {

@@ -10,7 +10,7 @@ import { campaignOptions } from "../../test/lib/campaign-command.ts";
 import { Readings, saveOption, type Limit } from "../lib/readings.ts";
 import { meanNdcg } from "./cranfield.ts";
 import { openNode, openPostgres, openSqlite, type RankingSystem } from "./systems.ts";
-import { docOf, roundsOf, type SearchSystem, type Timed } from "./workload.ts";
+import { docOf, roundsOf, type Round, type SearchSystem, type Timed } from "./workload.ts";
 
 const { docs, cranfield, save } = campaignOptions({
   command: "npm run bench -- select",
@@ -32,6 +32,7 @@ const warmUpQueries = 10;
 const measuredQueries = 40;
 const writesBetweenQueries = 10;
 const docsPerLoad = 1_000;
+const editBatches = 20;
 /** The limits are set for this number of documents. */
 const judgedDocs = 20_000;
 const mebibyte = 1024 * 1024;
@@ -41,28 +42,41 @@ type Systems = Map<string, SearchSystem>;
 
 interface Query {
   readonly name: string;
-  readonly peer: string;
-  readonly maxRatio: number;
-  ask(system: SearchSystem, search: string): Promise<Timed<number[]>>;
+  /** The least ratio of SQLite's time to ours. */
+  readonly minRatio: number;
+  /** The systems are prepared before its series, so it begins in a new process. */
+  readonly isFirst?: true;
+  ask(system: SearchSystem, round: Round, at: number): Promise<Timed<number[]>>;
   /** What all systems must agree on. They rank and round in their own ways. */
   essenceOf(answer: readonly number[]): unknown;
 }
 
+const foundIds: Query["essenceOf"] = (ids) => (ids.length === 20 ? "a full page" : ids.toSorted());
+const cents: Query["essenceOf"] = (sums) => sums.map((sum) => sum.toFixed(2));
+
+function searchFor(name: string, field: Exclude<keyof Round, "writes">, minRatio: number): Query {
+  return {
+    name: `\`best\` of ${name}`,
+    minRatio,
+    ask: (system, round) => system.best(round[field]),
+    essenceOf: foundIds,
+  };
+}
+
+/** The place of a query here is the seed of its rounds. */
 const queries: readonly Query[] = [
+  { ...searchFor("two words", "search", 0.4), isFirst: true },
+  { name: "`sumBy` over all rows", minRatio: 4, isFirst: true, ask: (system) => system.sums(), essenceOf: cents },
+  { name: "`sumBy` with a captured number", minRatio: 4, ask: (system) => system.sums(100), essenceOf: cents },
   {
-    name: "`best` of two words",
-    peer: "SQLite",
-    maxRatio: 15,
-    ask: (system, search) => system.best(search),
-    essenceOf: (ids) => (ids.length === 20 ? "a full page" : ids.toSorted()),
+    name: "`sumBy` with a new number each time",
+    minRatio: 0.2,
+    ask: (system, _, at) => system.sums(at),
+    essenceOf: cents,
   },
-  {
-    name: "`sumBy` over all rows",
-    peer: "PostgreSQL",
-    maxRatio: 1,
-    ask: (system) => system.sums(),
-    essenceOf: (sums) => sums.map((sum) => sum.toFixed(2)),
-  },
+  searchFor("a prefix", "prefix", 1),
+  searchFor("a common word", "common", 3),
+  searchFor("a phrase", "phrase", 0.4),
 ];
 
 const readings = new Readings();
@@ -98,28 +112,47 @@ async function measureLoad(systems: Systems, docCount: number): Promise<void> {
 }
 
 async function measureQuery(systems: Systems, docCount: number, query: Query): Promise<void> {
-  await Promise.all(Array.from(systems.values(), (system) => system.prepare()));
+  if (query.isFirst) await Promise.all(Array.from(systems.values(), (system) => system.prepare()));
   const times = new Map(Array.from(systems.keys(), (name): [string, number[]] => [name, []]));
   const rounds = roundsOf(docCount, warmUpQueries + measuredQueries, writesBetweenQueries, queries.indexOf(query) + 1);
-  for (const { search, writes } of rounds) {
+  for (const [at, round] of rounds.entries()) {
     let expected: unknown;
     for (const [name, system] of systems) {
-      const { value, ms } = await query.ask(system, search);
+      const { value, ms } = await query.ask(system, round, at);
       times.get(name)!.push(ms);
       expected ??= query.essenceOf(value);
-      assert.deepEqual(query.essenceOf(value), expected, `${name} has another answer for ${query.name}: ${search}`);
-      await system.put(writes);
+      assert.deepEqual(query.essenceOf(value), expected, `${name} has another answer for ${query.name} in round ${at}`);
+      await system.put(round.writes);
     }
   }
   const meanMs = (name: string): number => {
     const measured = times.get(name)!.slice(warmUpQueries);
     return measured.reduce((sum, ms) => sum + ms) / measured.length;
   };
-  const limit: Limit | undefined = docCount === judgedDocs ? { max: query.maxRatio } : undefined;
-  for (const mode of modes) readings.add(`${query.name}, ${mode}, the first in a process`, times.get(mode)![0]!, "ms");
+  const limit: Limit | undefined = docCount === judgedDocs ? { min: query.minRatio } : undefined;
+  for (const mode of query.isFirst ? modes : [])
+    readings.add(`${query.name}, ${mode}, the first in a process`, times.get(mode)![0]!, "ms");
   for (const name of systems.keys()) readings.add(`${query.name}, ${name}`, meanMs(name), "ms");
   for (const mode of modes)
-    readings.add(`${query.name}, ${mode}, to ${query.peer}`, meanMs(mode) / meanMs(query.peer), "", { limit });
+    readings.add(`${query.name}, SQLite to ${mode}`, meanMs("SQLite") / meanMs(mode), "", { limit });
+}
+
+/** A search after each batch makes the index take up all edits, and its time counts for them. */
+async function measureEdits(docCount: number): Promise<void> {
+  for (const mode of modes) {
+    const [plain, indexed] = [await nodeFor(mode, docCount, true), await nodeFor(mode, docCount, true)];
+    await load(new Map(Object.entries({ plain, indexed })), docCount);
+    await indexed.best("first");
+    let [plainMs, indexedMs] = [0, 0];
+    for (const { writes, search } of roundsOf(docCount, editBatches, Math.min(docCount, docsPerLoad), 0)) {
+      plainMs += (await plain.put(writes)).ms;
+      indexedMs += (await indexed.put(writes)).ms + (await indexed.best(search)).ms;
+    }
+    await Promise.all([plain.close(), indexed.close()]);
+    readings.add(`editing a text in an indexed group, ${mode}, to another`, indexedMs / plainMs, "", {
+      limit: { max: 1.6 },
+    });
+  }
 }
 
 async function measureSize(docCount: number): Promise<void> {
@@ -133,6 +166,7 @@ async function measureSize(docCount: number): Promise<void> {
     if (docCount === judgedDocs) await measureLoad(systems, docCount);
     else await load(systems, docCount);
     for (const query of queries) await measureQuery(systems, docCount, query);
+    if (docCount === judgedDocs) await measureEdits(docCount);
   } finally {
     for (const system of systems.values()) await system.close();
   }

@@ -47,6 +47,7 @@ class Tenant extends Service {
     open: { creates: true },
     best: { readOnly: true },
     sums: { readOnly: true },
+    sumsFrom: { readOnly: true },
   };
   readonly name: string;
 
@@ -64,6 +65,14 @@ class Tenant extends Service {
 
   sums(): number[] {
     const totals = select(StoredDoc.lists.all()).sumBy(
+      (row) => row.status,
+      (row) => row.amount,
+    );
+    return totals.map(({ sum }) => sum);
+  }
+
+  sumsFrom(min: number): number[] {
+    const totals = select(StoredDoc.lists.all(), { where: (row) => row.amount >= min }).sumBy(
       (row) => row.status,
       (row) => row.amount,
     );
@@ -95,6 +104,6 @@ async function put(docs: readonly Doc[]): Promise<void> {
 obey({
   put: (docs: readonly Doc[]) => timed(() => put(docs)),
   best: ([search, anyTerm]: [string, boolean]) => timed(() => tenant.best(search, anyTerm)),
-  sums: () => timed(() => tenant.sums()),
+  sums: ([min]: [number | null]) => timed(() => (min === null ? tenant.sums() : tenant.sumsFrom(min))),
   exit: () => node.stop(),
 });

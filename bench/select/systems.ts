@@ -13,7 +13,11 @@ import type { Doc, SearchSystem, Timed } from "./workload.ts";
 
 /** A node gets this long for the background work of its start, which would otherwise count for its first query. */
 const settleMs = 1_000;
-const sumsQuery = "SELECT sum(amount), count(*) FROM docs GROUP BY status ORDER BY status";
+
+function sumsQuery(min: number | undefined): string {
+  const filter = min === undefined ? "" : `WHERE amount >= ${min}`;
+  return `SELECT sum(amount), count(*) FROM docs ${filter} GROUP BY status ORDER BY status`;
+}
 
 export interface RankingSystem extends SearchSystem {
   /** Like `best`, but one word is enough. */
@@ -34,7 +38,7 @@ export async function openNode(settings: NodeSettings): Promise<RankingSystem> {
     put: (docs) => child.call("put", docs),
     best: (search) => child.call("best", [search, false]),
     bestOfAny: (search) => child.call("best", [search, true]),
-    sums: () => child.call("sums"),
+    sums: (min) => child.call("sums", [min ?? null]),
     async prepare() {
       await child.stop();
       child = await start();
@@ -81,9 +85,9 @@ export async function openSqlite(file: string): Promise<RankingSystem> {
     CREATE TABLE docs (id INTEGER PRIMARY KEY, title, status, amount)`);
   return {
     put: (docs) => run(`BEGIN; ${docs.map(replace).join("")} COMMIT`),
-    best: (search) => match(search.replace(/\w+/g, '"$&"*')),
+    best: (search) => match(search.startsWith('"') ? search : search.replace(/\w+/g, '"$&"*')),
     bestOfAny: (search) => match(search.replaceAll(" ", " OR ")),
-    sums: () => run(sumsQuery),
+    sums: (min) => run(sumsQuery(min)),
     prepare: () => run("INSERT INTO words (words) VALUES ('optimize')"),
     async close() {
       shell.stdin.end();
@@ -112,8 +116,12 @@ export async function openPostgres(): Promise<SearchSystem> {
     ORDER BY ts_rank(words, to_tsquery('simple', $1)) DESC LIMIT 20`;
   return {
     put: (docs) => run(upsert, JSON.stringify(docs)),
-    best: (search) => run(best, `${search.replaceAll(" ", ":* & ")}:*`),
-    sums: () => run(sumsQuery),
+    best: (search) =>
+      run(
+        best,
+        search.startsWith('"') ? search.slice(1, -1).replace(" ", " <-> ") : `${search.replaceAll(" ", ":* & ")}:*`,
+      ),
+    sums: (min) => run(sumsQuery(min)),
     async prepare() {
       await run("CREATE INDEX IF NOT EXISTS by_words ON docs USING gin (words) WITH (fastupdate = off)");
       await run("VACUUM ANALYZE docs");

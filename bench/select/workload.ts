@@ -21,16 +21,17 @@ export interface Timed<T> {
 export interface SearchSystem {
   /** Creates or replaces the documents. */
   put(docs: readonly Doc[]): Promise<Timed<unknown>>;
-  /** The IDs of the 20 best documents in which each word of the search begins a word. */
+  /** The IDs of the 20 best documents in which each word of the search begins a word, or that have the phrase in quotes. */
   best(search: string): Promise<Timed<number[]>>;
-  /** The sum of the amounts for each status, in the order of the statuses. */
-  sums(): Promise<Timed<number[]>>;
+  /** The sum of the amounts for each status, in the order of the statuses. With `min`, only of those that reach it. */
+  sums(min?: number): Promise<Timed<number[]>>;
   /** Call it before a series of queries. A node restarts, which empties its caches, and a database tidies its tables and indexes. */
   prepare(): Promise<unknown>;
   close(): Promise<void>;
 }
 
 const statuses = ["open", "waiting", "closed", "spam"];
+const commonWords = "the of a or in to and an that with by for is as on from".split(" ");
 const glossesPerDoc = 5;
 /** So many documents share no gloss. */
 const distinctDocs = 20_000;
@@ -58,16 +59,25 @@ export interface Round {
   readonly writes: readonly Doc[];
   /** Two words of one document, with at least four letters each. So words are drawn as often as they occur. */
   readonly search: string;
+  /** The first three letters of the first of them. */
+  readonly prefix: string;
+  /** One of the most common words. */
+  readonly common: string;
+  /** Two neighbouring words of the document, in quotes. */
+  readonly phrase: string;
 }
 
 export function roundsOf(docCount: number, roundCount: number, writesPerRound: number, seed: number): Round[] {
   const random = new Random(seed);
-  return Array.from({ length: roundCount }, () => {
+  return Array.from({ length: roundCount }, (_, round) => {
     const { body } = docOf(random.below(docCount));
     const words = body.toLowerCase().match(/[a-z0-9]{4,}/g)!;
     const ids = new Set<number>();
     while (ids.size < writesPerRound) ids.add(random.below(docCount));
     const writes = Array.from(ids, (id) => docOf(id, 1 + random.below(distinctDocs)));
-    return { writes, search: `${random.from(words)} ${random.from(words)}` };
+    const search = `${random.from(words)} ${random.from(words)}`;
+    const pairs = body.match(/(?<= )[a-z]+ [a-z]+(?= )/g)!;
+    const common = commonWords[round % commonWords.length]!;
+    return { writes, search, prefix: search.slice(0, 3), common, phrase: `"${pairs[round % pairs.length]}"` };
   });
 }

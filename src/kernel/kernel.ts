@@ -42,7 +42,7 @@ export interface Kernel {
    * "rolling", the driver calls this between steps. Returns false when a walk through the heap is done.
    */
   audit(maxObjects: number): boolean;
-  /** Empties the scan cache, and makes the audits let go of the objects that they have yet to check, which later turns may have dropped. */
+  /** Shrinks the indexes of selections, and makes the audits let go of the objects that they have yet to check, which later turns may have dropped. */
   releaseMemory(): void;
   /** With the audit "amortised", checks the turns that it has not checked yet. Errors: MK_HEAP_UNTRACKED_WRITE. */
   catchUpAudit(report: (note: Note) => void): void;

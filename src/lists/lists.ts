@@ -25,6 +25,8 @@ import { ComputedPage } from "./rebuild/computed-pages.ts";
 import { FreshRows } from "./rebuild/fresh-rows.ts";
 import { isExpected } from "./rebuild/moved-rows.ts";
 import { incompleteParts } from "./rows/global-rows.ts";
+import { IndexUpkeep } from "./index/index-upkeep.ts";
+import { TurnIndexes } from "./index/turn-indexes.ts";
 import { findKeysInOneGroup } from "./list-audit.ts";
 import { ListGroup, ListUnion } from "./list-group.ts";
 import { countRows } from "./list-pages.ts";
@@ -65,6 +67,8 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly corrections: Corrections;
   readonly staleReads: StaleReads;
   readonly scans: ListScans;
+  readonly indexes = new TurnIndexes();
+  readonly indexUpkeep: IndexUpkeep;
   readonly #kinds: Kinds;
   /** False on a standby, which has the stored rows but no indexes. */
   readonly #isIndexed: boolean;
@@ -80,8 +84,9 @@ export class Lists implements TurnLists<ActiveTurn> {
   constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers, isIndexed: boolean) {
     this.#kinds = kinds;
     this.#isIndexed = isIndexed;
-    this.stored = new StoredLists(kinds, names, watcher, sleepers);
-    this.scans = new ListScans(this.stored, (turn, id, owner) => this.#rowsToScan(turn, id, owner));
+    this.stored = new StoredLists(kinds, names, watcher, sleepers, this.indexes);
+    this.scans = new ListScans(this.stored, this.indexes, (turn, id, owner) => this.#rowsToScan(turn, id, owner));
+    this.indexUpkeep = new IndexUpkeep(this.indexes.all, this.stored);
     this.passes = new ListPasses(this.stored);
     this.review = new ListReview(this.stored, this.passes);
     this.corrections = new Corrections(this.stored, this.passes);
@@ -89,12 +94,12 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 
   /** Call it when a turn is over, however it has ended. */
-  forgetTurn(): void {
+  forgetTurn(isUndone: boolean): void {
     this.#staged = undefined;
     this.corrections.forgetTurn();
     this.staleReads.forgetTurn();
     this.scans.warnings.forgetTurn();
-    this.scans.cache.forgetTurn();
+    this.indexes.endTurn(isUndone);
   }
 
   // ---- writing
@@ -508,9 +513,8 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (owner !== undefined && this.#hasErasedOwner(turn, list, owner)) return complete([]);
     const isStale = this.staleReads.admit(turn, list, owner);
     if (!isStale) this.#requireRightGroups(turn, list, owner, isDone);
-    const tables = [stored, ...copies];
-    const sources = this.#withStaged(turn, list, tables);
-    return { sources, tables: this.#staged?.has(list) === true ? undefined : tables, isComplete: isDone, isStale };
+    const sources = this.#withStaged(turn, list, [stored, ...copies]);
+    return { sources, areStored: true, staged: this.#staged?.get(list), isComplete: isDone, isStale };
   }
 
   /** `isDone`: no rebuild has yet to reach a key of the owner. */

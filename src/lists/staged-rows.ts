@@ -28,6 +28,10 @@ export class StagedRows {
     return this.#staged.get(name);
   }
 
+  all(): Iterable<[name: string, { readonly stored: StoredRows | undefined; readonly rows: StoredRows | undefined }]> {
+    return this.#staged;
+  }
+
   replace(name: string, before: KeyRowsInTurn, { rows, checked }: KeyRowsInTurn): void {
     const known = this.#staged.get(name);
     assert(

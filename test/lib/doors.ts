@@ -267,6 +267,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "sortable",
     "stored-lists",
     "text-search",
+    "turn-indexes",
   ],
   keys: [
     "dividing",

@@ -19,7 +19,7 @@ import { KernelWorld } from "./kernel-world/world.ts";
 export type KernelSetting = Partial<
   Pick<
     KernelOptions,
-    "limits" | "sleepsNow" | "audit" | "random" | "memory" | "programHash" | "helpersHash" | "keepsOutline"
+    "limits" | "sleepsNow" | "audit" | "random" | "memory" | "programHash" | "helpersHash" | "keepsOutline" | "watch"
   >
 >;
 export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition" | "mustRead">>;

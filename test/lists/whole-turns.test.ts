@@ -102,8 +102,9 @@ test("a copy with held rows stays readable", () => {
   const stored = { source: "hash", isGlobal: true, table: 1, rows: new Map(), copies: new Map([[1, copy]]) };
   const state = { part: { index: 0, count: 2 }, lists: new Map([["all", stored]]) } as never;
   const turn = { state, liveReads: { isActive: false } } as never;
-  receiveCopy(turn, undefined as never, ["rows", "all", 1, "first", "row", true]);
+  const lists = { sleepers: {}, noteChange() {} } as never;
+  receiveCopy(turn, lists, ["rows", "all", 1, "first", "row", true]);
   assert.deepEqual([copy.rows.size, incompleteParts(state, stored)], [0, []]);
-  receiveCopy(turn, undefined as never, ["rows", "all", 1, "last", "row"]);
+  receiveCopy(turn, lists, ["rows", "all", 1, "last", "row"]);
   assert.deepEqual([copy.rows.size, copy.source], [2, "hash"]);
 });

@@ -9,6 +9,7 @@ import { parseSync } from "oxc-parser";
 import { makeDurable } from "../awaits/async-functions.ts";
 import { restoreNames } from "../classes/restore-names.ts";
 import { retireModule } from "../classes/retired-module.ts";
+import { stampCallbacks } from "../lists/callback-stamps.ts";
 import { stampInsertionsOf } from "../lists/list-stamps.ts";
 import type { Node, TextRange } from "../text/ast.ts";
 import { compileError, Refusal } from "../text/compile-error.ts";
@@ -161,6 +162,7 @@ export function compileModule({
       : undefined;
   const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
   for (const insertion of stampInsertionsOf(parsed.program, script, owner === "program")) edits.close(...insertion);
+  stampCallbacks(parsed.program, edits);
   const stepError = durable?.stepError;
   let typed: TypedModule | undefined;
   if (owner === "program" && mayHaveServices(text))

@@ -47,7 +47,5 @@ export class AdvanceIndexes {
   /** Call it if more turns will be loaded without these indexes. */
   abandon(): void {
     unindexServiceNames(this.#state);
-    // The store would keep all indexes alive through the scan cache.
-    if (this.keys !== undefined) this.keys.sleepers.store.observer = undefined;
   }
 }

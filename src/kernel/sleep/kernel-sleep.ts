@@ -89,7 +89,7 @@ export class KernelSleep {
       // The keys and rows of a damaged block may be gone now.
       if (compacts && operation.damage !== undefined) {
         this.#ports.executor.keyIndexes?.cache.clear();
-        this.#ports.executor.keyIndexes?.lists.scans.cache.clear();
+        this.#ports.executor.keyIndexes?.lists.indexes.all.clear();
       }
       this.#ports.emitWhenDurable({ kind: "answer", request, outcome: outcomeOf(failure) });
     };

@@ -36,6 +36,8 @@ export interface InputFilter {
   pauses(): void;
   /** Whether inputs have to wait until more turns are durable. */
   readonly isWaiting: boolean;
+  /** Whether the running input has crashed the process before. */
+  readonly runsSuspect?: boolean;
   /** Set if no input will run, because the process has written its last record. */
   readonly isStopped?: true;
 }
@@ -106,6 +108,10 @@ export class PoisonInputs implements InputFilter {
 
   get isWaiting(): boolean {
     return this.#ports.durable < this.#waitsFor;
+  }
+
+  get runsSuspect(): boolean {
+    return this.#executedBefore !== 0;
   }
 
   next(): NextTurn | undefined {

@@ -18,6 +18,8 @@ export type ConditionKind =
   | "erasure"
   /** Nothing signals it, so it lasts until the next probe. */
   | "pause"
+  /** The same. Each probe lets one waiter go on building its index. */
+  | "index"
   | "disk"
   | "memory"
   | "outbox"
@@ -35,6 +37,7 @@ export interface Condition {
 
 /** The time between two probes. The kinds without one are always signalled. */
 const probeIntervalMs: Partial<Record<ConditionKind, number>> = {
+  index: 10,
   pause: 20,
   disk: 250,
   list: 1_000,

@@ -6,17 +6,22 @@
 import { Queue } from "../../base/queue.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
+import type { ConditionKind } from "./conditions.ts";
 import { type Lane, type LaneSize, makeLane } from "./lanes.ts";
 
 const maxRequests = 1_000;
-/** After this time, the caller gets MK_HELD_BACK with the cause. */
-const timeoutMs = 10_000;
+
+/** After this time, the caller gets MK_HELD_BACK with the cause. An index grows with each try, and a live query is asked again anyway. */
+export function timeoutMsOf(kind: ConditionKind, isLive: boolean): number {
+  if (kind === "index") return isLive ? 1_000 : 60_000;
+  return isLive ? 0 : 10_000;
+}
 
 interface SideQueue {
   readonly lane: Lane;
   readonly requests: Queue<ExternalRequest>;
-  /** Node time until which the requests of the lane may wait. */
-  readonly deadline: number;
+  /** Node time since which the requests of the lane wait. */
+  readonly since: number;
 }
 
 export class PostponedRequests {
@@ -43,10 +48,10 @@ export class PostponedRequests {
   }
 
   /** Whether the request at the head of the lane may wait once more. */
-  mayWait(lane: Lane, now: number): boolean {
-    if (now < this.refusesUntil) return false;
+  mayWait(lane: Lane, now: number, timeoutMs: number): boolean {
+    if (now < this.refusesUntil || timeoutMs === 0) return false;
     const queue = this.#byLane.get(lane);
-    return queue === undefined ? !this.isFull : now < queue.deadline;
+    return queue === undefined ? !this.isFull : now < queue.since + timeoutMs;
   }
 
   lanes(): Iterable<Lane> {
@@ -57,21 +62,21 @@ export class PostponedRequests {
     for (const { lane, requests } of this.#byLane.values()) yield { lane, count: requests.length };
   }
 
-  deadlineOf(lane: Lane): number {
-    return this.#byLane.get(lane)!.deadline;
+  waitsSince(lane: Lane): number {
+    return this.#byLane.get(lane)!.since;
   }
 
   /** Returns the lane in which the request waits now. */
   add(request: ExternalRequest, now: number, onlyReads: boolean): Lane {
     const { service } = request;
-    const queue = this.#queues.get(service) ?? this.#makeQueue(service, now + timeoutMs);
+    const queue = this.#queues.get(service) ?? this.#makeQueue(service, now);
     if (!onlyReads) this.#queues.set(service, queue);
     queue.requests.push(request);
     this.length++;
     return queue.lane;
   }
 
-  #makeQueue(service: string, deadline: number): SideQueue {
+  #makeQueue(service: string, since: number): SideQueue {
     const requests = new Queue<ExternalRequest>();
     const removed = (count: number): void => {
       this.length -= count;
@@ -90,7 +95,7 @@ export class PostponedRequests {
       removed(1);
     };
     const lane: Lane = makeLane("external", false, { isEmpty: () => requests.length === 0, peek, take }, "side");
-    const queue: SideQueue = { lane, requests, deadline };
+    const queue: SideQueue = { lane, requests, since };
     this.#byLane.set(lane, queue);
     return queue;
   }

@@ -18,7 +18,7 @@ import { type ClientRequests, keyOf, type RequestLimits } from "../requests/clie
 import type { RequestQueue } from "../requests/request-queue.ts";
 import type { Condition } from "./conditions.ts";
 import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
-import { PostponedRequests } from "./postponed-requests.ts";
+import { PostponedRequests, timeoutMsOf } from "./postponed-requests.ts";
 import type { NeedPorts } from "./work-on-disk.ts";
 
 const yieldedRounds = 6;
@@ -147,10 +147,10 @@ export class RequestLane {
     return this.#postponed.length;
   }
 
-  /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
-  mayPostpone(lane: Lane, input: TurnInput): boolean {
-    if (lane.retries || input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
-    return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
+  /** Whether this is a request from outside that may wait until its key or list is ready. */
+  mayPostpone(lane: Lane, input: TurnInput, { kind }: Condition): boolean {
+    if (lane.retries || input.kind !== "request" || this.#ports.requests.isStopping) return false;
+    return this.#postponed.mayWait(lane, this.#ports.now(), timeoutMsOf(kind, input.mustRead instanceof LiveRead));
   }
 
   /** Lets the request at the head of the lane wait for the condition. If it `onlyReads`, it holds up no other request. */
@@ -159,7 +159,12 @@ export class RequestLane {
     const isNew = lane === this.lane;
     const waiting = isNew ? this.#postponed.add(this.#queue.shift()!, now, onlyReads) : lane;
     if (isNew) this.#lanes.conditions.remove(lane);
-    this.#lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
+    this.#lanes.pause(
+      waiting,
+      condition,
+      this.#postponed.waitsSince(waiting) + timeoutMsOf(condition.kind, false),
+      now,
+    );
   }
 
   #postponeBehindOthers(request: ExternalRequest): void {

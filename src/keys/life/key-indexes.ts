@@ -94,6 +94,7 @@ export class KeyIndexes {
   didLoad(changes: LoadedChanges): void {
     const { keyed } = this.#state();
     this.watcher.didLoad(changes);
+    this.lists.indexUpkeep.didLoad(this.#state(), changes);
     for (const [name] of changes.of(keyed))
       if (keyed!.has(name)) this.#noteLoaded(this.kinds.kindOf(name), keyed!.get(name)!);
   }
@@ -107,7 +108,7 @@ export class KeyIndexes {
     this.visits.endTurn();
     this.cache.endTurn(isUndone);
     this.work.forgetUncommitted();
-    this.lists.forgetTurn();
+    this.lists.forgetTurn(isUndone);
     this.listPass.endTurn(isUndone);
   }
 }

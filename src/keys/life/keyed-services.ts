@@ -91,7 +91,6 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   /** Builds the indexes, for a state that was loaded or is about to be born. `ready`: indexes that have followed the log to its end. */
   index(suspects?: WorkTables, ready?: KeyIndexes): void {
     this.indexes = ready ?? this.newIndexes();
-    this.#sleepers.store.observer = this.lists.scans.cache;
     if (!this.#heap.isPlanted) return;
     const state = this.#heap.root as NodeState;
     indexServiceNames(state);

@@ -55,7 +55,7 @@ export function runUpkeep(
   else if (method === "dropLetter") dropLetterOfKey(turn, ...(args as [string, number]));
   else if (method === "losePeer") failNextCalls(turn, { replies, sleepers: indexes.sleepers }, args as PeerLoss);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
-  else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);
+  else receiveCopy(turn, indexes.lists.stored, [method, ...args] as unknown as CopyMessage);
 }
 
 function continueListPass(turn: ActiveTurn, indexes: KeyIndexes, method: "rebuild" | "compare"): void {

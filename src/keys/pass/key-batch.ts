@@ -220,6 +220,7 @@ export class KeyBatch {
       if (rows === undefined) continue;
       this.#writes.push(() => {
         withdrawRows(this.#lists.sleepers.store, stored, rows);
+        this.#lists.noteChange(turn, list.id, rows, undefined);
         replicateRows(turn, list.id, stored, key.name, undefined);
       });
     }

@@ -294,13 +294,13 @@ export class KeyView {
     return countStoredRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
   }
 
-  /** How many rows the selections of this process have scanned, by the name of each list, and the memory of the scan cache. */
+  /** How many rows the selections of this process have scanned, by the name of each list, and the memory of their indexes. */
   get scanFigures(): ScanFigures {
     const { kinds } = this;
-    const scans = this.#indexes?.lists.scans;
+    const { scans, indexes } = this.#indexes?.lists ?? {};
     const scannedRows = new Map<string, number>();
     for (const id of kinds.lists.keys()) scannedRows.set(kinds.spellList(id, "name"), scans?.scannedRows.get(id) ?? 0);
-    return { scannedRows, cacheBytes: scans?.cache.bytes ?? 0 };
+    return { scannedRows, cacheBytes: indexes?.all.bytes ?? 0 };
   }
 }
 

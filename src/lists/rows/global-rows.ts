@@ -14,14 +14,13 @@ import { nameOfPart } from "../../base/part.ts";
 import { upkeepService } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
-import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { ListCopy, StoredList, StoredRows } from "../../turn/state/key-tables.ts";
 import { topics } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { takeCopiedRows } from "./copies-on-disk.ts";
 import { forgetMovedGroupsIfEmpty, noteMovesOfPart } from "./generations.ts";
-import { publishRows } from "./live-rows.ts";
 import { newTable } from "./row-entries.ts";
+import type { StoredLists } from "./stored-lists.ts";
 import { listTopic } from "./batches.ts";
 
 /** What another part says to part 0 about the list `id`. */
@@ -92,9 +91,9 @@ export function replicateRows(
 }
 
 /** In part 0. A message about a list that it does not have is dropped, because it asks again when it gets the list. */
-export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyMessage): void {
+export function receiveCopy(turn: ActiveTurn, stored: StoredLists, message: CopyMessage): void {
   const { state, outputs } = turn;
-  if (message[0] === "rows") return receiveRows(turn, store, message);
+  if (message[0] === "rows") return receiveRows(turn, stored, message);
   const [method, id, part] = message;
   const list = state.lists?.get(id);
   const copies = list?.copies;
@@ -125,7 +124,7 @@ export function hasAllKeys(copy: ListCopy | undefined): boolean {
   return copy?.isComplete === true || copy?.hasOldRows === true;
 }
 
-function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows, hasMore]: RowsMessage): void {
+function receiveRows(turn: ActiveTurn, stored: StoredLists, [, id, part, name, rows, hasMore]: RowsMessage): void {
   const lists = turn.state.lists ?? new Map<string, StoredList>();
   if (hasMore === true) {
     const copy = lists.get(id)?.copies?.get(part);
@@ -137,19 +136,19 @@ function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, ro
   for (const [heldId, { copies }] of lists) {
     const copy = copies?.get(part);
     if (copy?.pending === undefined) continue;
-    for (const held of copy.pending) applyRows(turn, store, ["rows", heldId, part, ...held]);
+    for (const held of copy.pending) applyRows(turn, stored, ["rows", heldId, part, ...held]);
     delete touch(copy).pending;
   }
-  applyRows(turn, store, ["rows", id, part, name, rows]);
+  applyRows(turn, stored, ["rows", id, part, name, rows]);
 }
 
-function applyRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows]: RowsMessage): void {
+function applyRows(turn: ActiveTurn, stored: StoredLists, [, id, part, name, rows]: RowsMessage): void {
   const { state, outputs } = turn;
   const copies = state.lists?.get(id)?.copies;
   const copy = copies?.get(part);
   if (copy === undefined) return;
   try {
-    takeCopiedRows(turn, store, copy, name);
+    takeCopiedRows(turn, stored.sleepers.store, copy, name);
   } catch (error) {
     if (!isDamage(error)) throw error;
     const why = `the rows of part ${part} in the list ${id} are requested again, because ${error.message}`;
@@ -158,7 +157,7 @@ function applyRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows
     requestRows(turn, id, part);
     return;
   }
-  publishRows(turn, id, copy.rows.get(name), rows);
+  stored.noteChange(turn, id, copy.rows.get(name), rows);
   if (rows === undefined) copy.rows.delete(name);
   else copy.rows.set(name, rows);
   if (rows === undefined) forgetMovedGroupsIfEmpty(state.lists!.get(id)!);

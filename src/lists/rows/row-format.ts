@@ -154,9 +154,11 @@ function checkedTexts(text: unknown): string[] {
 
 /** Two spaces separate the texts, so that no phrase reaches from one into the next. */
 function withWords(value: string, texts: readonly string[]): string {
-  const header = String.fromCharCode(tag.rowWithWords, value.length >> 8, value.length & 0xff);
-  const words = texts.map(foldedWords).join("  ");
-  return `${header}${value} ${words}${" ".repeat(searchVersion)}`;
+  return withFoldedWords(value, ` ${texts.map(foldedWords).join("  ")}${" ".repeat(searchVersion)}`);
+}
+
+export function withFoldedWords(value: string, words: string): string {
+  return String.fromCharCode(tag.rowWithWords, value.length >> 8, value.length & 0xff) + value + words;
 }
 
 function invalidSortable(what: string): Error {

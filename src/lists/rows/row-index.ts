@@ -8,8 +8,6 @@ import { Counts } from "../../base/collections/churn-map.ts";
 import { IndexBuffer } from "../../turn/state/index-buffer.ts";
 
 export class RowIndex implements RowSource {
-  /** The scan cache sets this. It gets each row that is added or removed. */
-  onChange: ((row: string) => void) | undefined;
   readonly #rows = new SortedTexts();
   readonly #counts = new Counts<string>();
 
@@ -29,16 +27,11 @@ export class RowIndex implements RowSource {
   }
 
   add(_name: string, rows: StoredRows): void {
-    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#noteChange(row, 1);
+    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#counts.add(groupOfRow(row), 1);
   }
 
   remove(_name: string, rows: StoredRows): void {
-    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#noteChange(row, -1);
-  }
-
-  #noteChange(row: string, change: 1 | -1): void {
-    this.#counts.add(groupOfRow(row), change);
-    this.onChange?.(row);
+    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#counts.add(groupOfRow(row), -1);
   }
 
   count(group: string): number {

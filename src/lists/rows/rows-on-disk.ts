@@ -45,8 +45,8 @@ export class RowsOnDisk implements RowSource {
   }
 
   /**
-   * Answers for a range of one position, if the write buffer has it. The scan cache asks for such ranges after writes, and seeking them in
-   * each file took a quarter of a search in `bench select`.
+   * Answers for a range of one position, if the write buffer has it. The index of a spare asks for one after each write, which then needs
+   * no search of the files.
    */
   #findInBuffer(keys: KeyRange): string[] | undefined {
     const key = keys.from + terminator;

@@ -83,7 +83,7 @@ export function endOfSequence(text: string, start: number): number {
   return -1;
 }
 
-/** A quick test, which a text can pass too. `end` is the index behind the terminator of a sequence. */
-export function mayEndWithNumber(text: string, end: number): boolean {
-  return text[end - 10] === tag.number;
+/** A quick test, which a text can pass too. The sequence has no terminator. */
+export function mayEndWithNumber(sequence: string): boolean {
+  return sequence.at(-9) === tag.number;
 }

@@ -7,6 +7,21 @@ export class ExactSum {
   #size = 0;
 
   add(value: number): void {
+    this.#grow(value);
+    this.count++;
+  }
+
+  remove(value: number): void {
+    this.#grow(-value);
+    this.count--;
+  }
+
+  addSum(other: ExactSum): void {
+    for (let at = 0; at < other.#size; at++) this.#grow(other.#partials[at]!);
+    this.count += other.count;
+  }
+
+  #grow(value: number): void {
     const partials = this.#partials;
     let carry = value;
     let size = 0;
@@ -17,7 +32,6 @@ export class ExactSum {
     }
     partials[size] = carry;
     this.#size = size + 1;
-    this.count++;
   }
 
   get value(): number {

@@ -1,7 +1,8 @@
-/** Reads the rows of several groups and tables in the order of their positions, with a tree of two-way merges. */
+/** Reads the rows of several groups in the order of their positions, with a tree of two-way merges. */
 import { assert } from "../../base/assert.ts";
+import { withFoldedWords } from "../rows/row-format.ts";
 import type { ScanRange, SpanReader } from "./row-spans.ts";
-import { comparePositions, type ScannedRow } from "./scanned-row.ts";
+import type { SelectedRow } from "./scanned-row.ts";
 
 /** A scan may end early, so its first reads are short. Each further one is twice as long, within the two other limits. */
 const firstReadRows = 32;
@@ -10,31 +11,24 @@ const maxReadAheadBytes = 2 * 1024 * 1024;
 
 export interface RowCursor {
   /** Undefined after the last row. */
-  next(): ScannedRow | undefined;
+  next(): SelectedRow | undefined;
 }
 
-/** Reads each range from each reader. All ranges must have the same direction. */
-export function openCursor(readers: readonly SpanReader[], ranges: readonly ScanRange[]): RowCursor {
-  const share = 1 / (readers.length * ranges.length);
-  const cursors = readers.flatMap((reader) => ranges.map((range) => new GroupCursor(reader, range, share)));
-  return cursors.length === 0 ? { next: () => undefined } : mergeCursors(cursors, ranges[0]!.reverse);
-}
-
-function mergeCursors(cursors: readonly RowCursor[], reverse: boolean): RowCursor {
-  if (cursors.length === 1) return cursors[0]!;
+export function mergeCursors(cursors: readonly RowCursor[], reverse: boolean): RowCursor {
+  if (cursors.length <= 1) return cursors[0] ?? { next: () => undefined };
   const half = cursors.length >> 1;
   const left = mergeCursors(cursors.slice(0, half), reverse);
   const right = mergeCursors(cursors.slice(half), reverse);
   return new TwoWayMerge(left, right, reverse);
 }
 
-class GroupCursor implements RowCursor {
+export class GroupCursor implements RowCursor {
   readonly #read: SpanReader;
   readonly #maxBytes: number;
   #unread: ScanRange;
   #limit: number;
   /** The rows of the current span, in the direction of the scan. */
-  #rows: readonly ScannedRow[] = [];
+  #rows: readonly SelectedRow[] = [];
   #at = 0;
 
   /** `share`: how much of the scan's read-ahead this cursor may use. */
@@ -45,7 +39,7 @@ class GroupCursor implements RowCursor {
     this.#maxBytes = maxReadAheadBytes * share;
   }
 
-  next(): ScannedRow | undefined {
+  next(): SelectedRow | undefined {
     while (this.#at === this.#rows.length) {
       if (this.#unread.from >= this.#unread.below) return undefined;
       this.#readNextSpan();
@@ -70,8 +64,8 @@ class TwoWayMerge implements RowCursor {
   readonly #left: RowCursor;
   readonly #right: RowCursor;
   readonly #reverse: boolean;
-  #leftRow: ScannedRow | undefined;
-  #rightRow: ScannedRow | undefined;
+  #leftRow: SelectedRow | undefined;
+  #rightRow: SelectedRow | undefined;
 
   constructor(left: RowCursor, right: RowCursor, reverse: boolean) {
     this.#left = left;
@@ -81,7 +75,7 @@ class TwoWayMerge implements RowCursor {
     this.#rightRow = right.next();
   }
 
-  next(): ScannedRow | undefined {
+  next(): SelectedRow | undefined {
     const left = this.#leftRow;
     const right = this.#rightRow;
     if (left !== undefined && (right === undefined || isBefore(left, right) !== this.#reverse)) {
@@ -94,7 +88,12 @@ class TwoWayMerge implements RowCursor {
 }
 
 /** Rows with the same position are ordered by their values, as in a page of `anyOf`. */
-function isBefore(a: ScannedRow, b: ScannedRow): boolean {
-  const order = comparePositions(a, b);
-  return order === 0 ? a.content < b.content : order < 0;
+function isBefore(a: SelectedRow, b: SelectedRow): boolean {
+  const [one, other] = [a.position, b.position];
+  return one === other ? contentOfRow(a) < contentOfRow(b) : one < other;
+}
+
+/** It sorts like the rest of the stored row, which has a tag and the length of the value before its words. */
+export function contentOfRow({ encodedValue, words }: SelectedRow): string {
+  return words === "" ? encodedValue : withFoldedWords(encodedValue, words);
 }

@@ -5,19 +5,20 @@
 import { compareTexts } from "../../base/first-items.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { decodeSequence, encodeSortable, mayEndWithNumber, terminator } from "../rows/sortable.ts";
+import { contentOfRow } from "./row-cursors.ts";
 import { clipBounds, partitionPoint, type ScanRange, type SpanBounds } from "./row-spans.ts";
-import { comparePositions, type ScannedRow } from "./scanned-row.ts";
+import type { SelectedRow } from "./scanned-row.ts";
 
 export interface RowVisitor {
-  matches(row: ScannedRow): boolean;
+  matches(row: SelectedRow): boolean;
   /** Gets each match, with the rows that were merged into it. Returns true to end the scan. */
-  visit(row: ScannedRow, equals?: readonly ScannedRow[]): boolean | void;
+  visit(row: SelectedRow, equals?: readonly SelectedRow[]): boolean | void;
 }
 
 /** A sink may hold rows back until `flush`. Both methods return whether the visitor has ended the scan. */
 export interface RowSink {
   /** `repeated`: the previous row, if it has the same position. */
-  add(row: ScannedRow, repeated: ScannedRow | undefined): boolean;
+  add(row: SelectedRow, repeated: SelectedRow | undefined): boolean;
   flush(): boolean;
 }
 
@@ -33,7 +34,7 @@ export class MergingSink implements RowSink {
   readonly #range: Omit<ScanRange, "group">;
   readonly #hasCursor: boolean;
   /** The matches among the siblings that the scan is passing. */
-  #siblings: ScannedRow[] = [];
+  #siblings: SelectedRow[] = [];
   #isLastMatch = false;
 
   /** `range`: the places (`placeOf`) of the matches that the visitor gets. `filter`: the same without cursors. */
@@ -44,10 +45,11 @@ export class MergingSink implements RowSink {
     this.#hasCursor = range.from !== filter.from || range.below !== filter.below;
   }
 
-  add(row: ScannedRow, repeated: ScannedRow | undefined): boolean {
+  add(row: SelectedRow, repeated: SelectedRow | undefined): boolean {
     const first = this.#siblings[0];
     if (first !== undefined && !areSiblings(first, row) && this.flush()) return true;
-    if (repeated === undefined || repeated.content !== row.content) this.#isLastMatch = this.#visitor.matches(row);
+    if (repeated === undefined || contentOfRow(repeated) !== contentOfRow(row))
+      this.#isLastMatch = this.#visitor.matches(row);
     if (this.#isLastMatch) this.#siblings.push(row);
     return false;
   }
@@ -61,7 +63,7 @@ export class MergingSink implements RowSink {
     return merged.some(([row, ...equals]) => this.#visit(row!, equals));
   }
 
-  #visit(row: ScannedRow, equals?: readonly ScannedRow[]): boolean {
+  #visit(row: SelectedRow, equals?: readonly SelectedRow[]): boolean {
     const { from, below } = this.#range;
     const place = this.#hasCursor ? placeOf(row, this.#groups) : undefined;
     if (place !== undefined && (place < from || place >= below)) return false;
@@ -70,10 +72,10 @@ export class MergingSink implements RowSink {
 }
 
 /** A union of multisets: the n-th row with a value in one group is merged with the n-th in each other group. */
-function mergeEquals(siblings: ScannedRow[]): ScannedRow[][] {
-  siblings.sort((a, b) => comparePositions(a, b) || compareTexts(a.group, b.group));
+function mergeEquals(siblings: SelectedRow[]): SelectedRow[][] {
+  siblings.sort((a, b) => compareTexts(a.position, b.position) || compareTexts(a.group, b.group));
   const counts = new Map<string, number>();
-  const merged = new Map<string, ScannedRow[]>();
+  const merged = new Map<string, SelectedRow[]>();
   for (const row of siblings) {
     const { group, encodedValue } = row;
     const count = counts.get(group + encodedValue) ?? 0;
@@ -86,7 +88,7 @@ function mergeEquals(siblings: ScannedRow[]): ScannedRow[][] {
 }
 
 /** A *place* is a position with the number of a group, so that a page can end between two rows with one position. */
-export function placeOf({ position, group }: ScannedRow, sortedGroups: readonly string[]): string {
+export function placeOf({ position, group }: SelectedRow, sortedGroups: readonly string[]): string {
   return position + terminator + String.fromCharCode(partitionPoint(sortedGroups, (each) => each < group));
 }
 
@@ -97,10 +99,8 @@ export function withAllSiblings({ from, below }: SpanBounds, filter: SpanBounds)
   return clipBounds({ from: start, below: end }, filter);
 }
 
-function areSiblings(a: ScannedRow, b: ScannedRow): boolean {
-  if (comparePositions(a, b) === 0) return true;
-  const isNumbered = mayEndWithNumber(a.encoded, a.positionEnd) || mayEndWithNumber(b.encoded, b.positionEnd);
-  return isNumbered && orderAndKeyOf(a.position) === orderAndKeyOf(b.position);
+function areSiblings({ position: a }: SelectedRow, { position: b }: SelectedRow): boolean {
+  return a === b || ((mayEndWithNumber(a) || mayEndWithNumber(b)) && orderAndKeyOf(a) === orderAndKeyOf(b));
 }
 
 /** Cuts a position behind the last parameter of its key. The siblings within one group have a number there. */

@@ -1,4 +1,4 @@
-/** A *span* has all rows of one group between two bounds. Scans read their rows a span at a time, and the scan cache keeps spans. */
+/** A *span* has all rows of one group between two bounds. Scans and indexes read their rows a span at a time. */
 import type { RowSource } from "../../turn/current/turn-keys.ts";
 import { isOnePosition, positionOfRow } from "../rows/row-format.ts";
 import { ScannedRow } from "./scanned-row.ts";
@@ -10,7 +10,7 @@ export interface SpanBounds {
 }
 
 export interface RowSpan extends SpanBounds {
-  /** In ascending order. The array never changes. */
+  /** In ascending order. */
   readonly rows: readonly ScannedRow[];
 }
 
@@ -22,7 +22,6 @@ export interface ScanRange extends SpanBounds {
 /** Returns the span with which a range begins, in its direction. It reads up to `limit` rows from each source. */
 export type SpanReader = (range: ScanRange, limit: number) => RowSpan;
 
-/** The `SpanReader` without a cache. */
 export function readSpan(sources: readonly RowSource[], range: ScanRange, limit: number): RowSpan {
   const { group, reverse } = range;
   let { from, below } = range;
@@ -38,14 +37,14 @@ export function readSpan(sources: readonly RowSource[], range: ScanRange, limit:
       partitionPoint(rows, (row) => row < below),
     );
     rows = earlier.length === 0 ? read : earlier.concat(read).sort();
-    // The gap that a write leaves in the cache has room for one row, so the files need no search if the heap has it.
+    // One position has one row, so the files need no search if the heap has it.
     if (isOnePosition(range)) break;
   }
   return { from, below, rows: rows.map((row) => new ScannedRow(row, group)) };
 }
 
 /** The bounds that enclose only the position of this row. They are joined, because slices would keep the whole row in memory. */
-export function boundsOfRow(row: string, group: string): SpanBounds {
+function boundsOfRow(row: string, group: string): SpanBounds {
   const from = [group, positionOfRow(row, group)].join("");
   // The row goes on with the terminator, and every later row with a greater character.
   return { from, below: `${from}\x01` };
@@ -55,14 +54,6 @@ export function clipBounds(span: SpanBounds, bounds: SpanBounds): SpanBounds {
   const from = bounds.from > span.from ? bounds.from : span.from;
   const below = bounds.below < span.below ? bounds.below : span.below;
   return { from, below };
-}
-
-/** The piece of a span that lies within the bounds. */
-export function clipSpan(span: RowSpan, bounds: SpanBounds): RowSpan {
-  if (bounds.from <= span.from && span.below <= bounds.below) return span;
-  const { from, below } = clipBounds(span, bounds);
-  const indexOf = (bound: string): number => partitionPoint(span.rows, ({ encoded }) => encoded < bound);
-  return { from, below, rows: span.rows.slice(indexOf(from), indexOf(below)) };
 }
 
 /** A binary search for the index of the first item for which `isBefore` is false. */

@@ -2,7 +2,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { foldedWords } from "../../service/words.ts";
-import type { ScannedRow } from "./scanned-row.ts";
+import type { SelectedRow } from "./scanned-row.ts";
 import { SearchTerm } from "./search-term.ts";
 
 const maxTerms = 32;
@@ -26,17 +26,16 @@ export class TextSearch {
   }
 
   /** Errors: MK_USAGE. */
-  matches(row: ScannedRow): boolean {
-    this.requireWords(row);
+  matches(row: SelectedRow): boolean {
+    this.requireWords(row.wordsLength);
     const { terms } = this;
-    const signature = row.signatureForSearch();
     let missing = this.minTerms;
-    for (let at = 0; missing > 0 && missing <= terms.length - at; at++) if (terms[at]!.isIn(row, signature)) missing--;
+    for (let at = 0; missing > 0 && missing <= terms.length - at; at++) if (row.weightOf(terms[at]!, at) > 0) missing--;
     return missing === 0;
   }
 
-  requireWords({ wordsStart, length }: ScannedRow): void {
-    if (wordsStart < length) return;
+  requireWords(wordsLength: number): void {
+    if (wordsLength > 0) return;
     throw new MaceKenError(
       "MK_USAGE",
       `the list ${this.#list} cannot be searched, because a row has no field \`text\``,

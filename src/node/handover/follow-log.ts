@@ -11,6 +11,11 @@ import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
 import type { Predecessor, Successor, TakenNode } from "./new-process.ts";
 
+/** Each round gives this much time to the indexes of selections. */
+const indexSliceMs = 50;
+/** A hand-over waits for them at most so long. */
+const maxIndexingMs = 120_000;
+
 /** The process that writes the log, as its follower sees it. */
 export interface LogWriter extends Pick<Predecessor, "read"> {
   /** Brings the files up to date, if they are a copy. Returns whether they should be read in this round. */
@@ -27,6 +32,8 @@ export interface LogWriter extends Pick<Predecessor, "read"> {
 export interface Round {
   /** Whether this round has read all that the files had. */
   readonly isCurrent: boolean;
+  /** Whether the large indexes of selections are still being built. A hand-over waits for them, and a failover does not. */
+  readonly isIndexing: boolean;
   readonly tookMs: number;
   /** Set while unreachable objects are being dropped. Wait for it before you take the log. */
   readonly pruning: Promise<void> | undefined;
@@ -47,7 +54,7 @@ export function localFollowerPorts(): FollowerPorts {
 
 /** Errors: those of the writer and of a start, MK_LOG_READ_FAILED if the writer has removed what was not read. */
 export async function followLog(
-  { kernel, openLog, atStart }: Successor,
+  { kernel, sorted, openLog, atStart }: Successor,
   follower: KernelFollower,
   writer: LogWriter,
   ports: FollowerPorts,
@@ -56,10 +63,16 @@ export async function followLog(
   // This stays valid, because the next owner of a log begins a new segment and changes no whole frame of the closed ones.
   const known = new KnownSegments();
   let pruning: Promise<void> | undefined;
+  let listedFiles: readonly number[] = [];
+  let indexesUntilMs = nowMs() + maxIndexingMs;
   const read = (): void => {
     const isAll = follower.catchUp(memory);
     const readAtMs = nowMs();
     follower.prepare(memory);
+    // A file that a read has opened would keep its disk space after it is removed.
+    const listed = follower.loader.state?.sorted?.files.map(({ number }) => number) ?? [];
+    for (const number of listedFiles) if (!listed.includes(number)) sorted?.forget(number);
+    listedFiles = listed;
     writer.hasRead?.(isAll, nowMs() - readAtMs);
     if (follower.isBloated(memory)) {
       writer.beforePruning?.();
@@ -80,9 +93,13 @@ export async function followLog(
       known.open = follower.segment!;
       await writer.read(() => openLog(known));
     }
+    const isCurrent = reads && pruning === undefined;
+    const endedMs = nowMs();
+    if (isCurrent && follower.loader.indexSelections(() => nowMs() > endedMs + indexSliceMs)) indexesUntilMs = 0;
     isTaken = await writer.takeOrWait({
-      isCurrent: reads && pruning === undefined,
-      tookMs: nowMs() - beganMs,
+      isCurrent,
+      isIndexing: endedMs < indexesUntilMs,
+      tookMs: endedMs - beganMs,
       pruning,
     });
   }

@@ -95,8 +95,6 @@ export class Standby implements Predecessor {
   #currentAt = longAgo;
   /** The state is not updated until this time, because making it readable is expensive. */
   #pausedUntilMs = 0;
-  /** The numbers of the sorted files in the state that this process reads. */
-  #listedFiles: readonly number[] = [];
 
   constructor(options: StandbyOptions) {
     this.#options = options;
@@ -180,7 +178,7 @@ export class Standby implements Predecessor {
     if (rehearsal.keepsLists === true) follower.loader.trustLists();
     // Garbage is collected now, or the engine would do it while clients wait.
     collectGarbage();
-    const untilMs = this.#ports.nowMs() + waitMs;
+    let untilMs = this.#ports.nowMs() + waitMs;
     const writer: LogWriter = {
       read: (action) => this.read(action),
       fetch: () => this.#fetch(line, node.onNote),
@@ -188,9 +186,10 @@ export class Standby implements Predecessor {
       // Reads continue during the pruning, but cannot go through all objects.
       beforePruning: () => this.#reads?.renew(this.#ports.wallMs()),
       takeOrWait: async (round) => {
-        if (round.isCurrent) gate?.loaded(rehearsal.rehearsedMs);
-        if (round.isCurrent && line?.isOpen === true && followed.prepare(log))
-          line.isReady(gate, rehearsal, http ?? {});
+        const isReady = round.isCurrent && !round.isIndexing;
+        if (round.isCurrent && round.isIndexing) untilMs = this.#ports.nowMs() + waitMs;
+        if (isReady) gate?.loaded(rehearsal.rehearsedMs);
+        if (isReady && line?.isOpen === true && followed.prepare(log)) line.isReady(gate, rehearsal, http ?? {});
         if (!(await this.#claimOrWait(node, follower, round, line, untilMs))) return false;
         await control?.close();
         this.#owner = undefined;
@@ -218,13 +217,12 @@ export class Standby implements Predecessor {
     return this.#seen !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || this.#seen.free !== undefined);
   }
 
-  #hasRead({ kernel, sorted, onNote }: Successor, follower: KernelFollower, isAll: boolean, prepareMs: number): void {
+  #hasRead({ kernel, onNote }: Successor, follower: KernelFollower, isAll: boolean, prepareMs: number): void {
     const { followed, reads } = this.#options;
     if (isAll) {
       followed.dropReplaced();
       this.#currentAt = followed.currentAt;
     }
-    this.#closeReplaced(follower, sorted);
     if (this.#reads !== undefined) this.#pauseAfter(this.#ports.nowMs() - prepareMs);
     if (reads) this.#openReads(kernel, follower, onNote);
   }
@@ -280,13 +278,6 @@ export class Standby implements Predecessor {
     if (!isDue) return;
     await followed.askFor(seen, await line?.open(seen.owner, followed.localAddress));
     this.#asked = { owner: seen.owner, atMs: this.#ports.nowMs() };
-  }
-
-  /** A file that a read has opened would keep its disk space after it is removed. */
-  #closeReplaced({ loader }: KernelFollower, reader: Successor["sorted"]): void {
-    const listed = loader.state.sorted?.files.map(({ number }) => number) ?? [];
-    for (const number of this.#listedFiles) if (!listed.includes(number)) reader?.forget(number);
-    this.#listedFiles = listed;
   }
 
   /** Lets the program read what was loaded, if it can. */

@@ -73,12 +73,15 @@ function flagValue(flags: readonly string[], name: string): number | undefined {
   return value;
 }
 
+export function machineBytes(): number {
+  return Math.min(process.constrainedMemory() || Infinity, process.getBuiltinModule("node:os").totalmem());
+}
+
 function thisStart(): EngineStart {
   return {
     limitBytes: process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     flags: [...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/), ...process.execArgv],
-    machineBytes: () =>
-      Math.min(process.constrainedMemory() || Infinity, process.getBuiltinModule("node:os").totalmem()),
+    machineBytes,
     workerMebibytes: () => process.getBuiltinModule("node:worker_threads").resourceLimits.maxOldGenerationSizeMb,
   };
 }

@@ -2,7 +2,7 @@
  * Limits that depend on how much memory the process may use: limits that suit gigabytes would be many times too large
  * for a small heap. Sets nothing.
  */
-import { maxOldGenerationBytes, oldGenerationBytes } from "./heap-size.ts";
+import { machineBytes, maxOldGenerationBytes, oldGenerationBytes } from "./heap-size.ts";
 
 const mebibyte = 1024 * 1024;
 /** About what a small program needs without any state. */
@@ -23,8 +23,6 @@ export interface MemoryLimits {
   readonly backlogBytes: number;
   /** The cache for blocks of sorted files. It lies outside the heap. */
   readonly cacheBytes: number;
-  /** Limit for the scan cache. It uses only memory that is free, and is emptied before the heap is judged to be full. */
-  readonly scanCacheBytes: number;
   /** Limit for dead letters. */
   readonly letterBytes: number;
   /** Limit for the open calls of peers that outlast a restore. They take at most a tenth of the heap. */
@@ -57,7 +55,6 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     maxAwakeBytes: awakeRoomBytes,
     backlogBytes: 0.75 * Math.max(fullBytes - programBytes, fullBytes / 2),
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
-    scanCacheBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     openCalls: Math.min(Math.floor(heapBytes / 800), 4_000_000),
     unsentAnswerBytes: heapBytes / 64,
@@ -69,6 +66,11 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
 /** The limits beyond which the engine certainly aborts a start. Bun's engine has no such limit. */
 export function loadLimits(): MemoryLimits | undefined {
   return process.versions["bun"] === undefined ? memoryLimits(maxOldGenerationBytes()) : undefined;
+}
+
+/** The share of one process in the node's `--select-memory`. The indexes lie outside the heap, so its default follows the container's memory. */
+export function selectBudget(nodeBytes: number | undefined, partCount: number, ofMachine = machineBytes()): number {
+  return Math.floor(Math.min((nodeBytes ?? ofMachine / 8) / partCount, nodeBytes ?? 1024 * mebibyte));
 }
 
 /** With a smaller share, a part would write a sorted file and a snapshot for every few turns. */

@@ -196,6 +196,16 @@ export const nodeOptions = {
     help: "memory for the awake keys of all parts; default 256MB",
   }),
   /**
+   * Memory for the indexes of `select`, outside the heap. Parts get equal shares. A selection of more than 100,000 rows fails if its index does
+   * not fit. The default is an eighth of the memory of the container or machine, and at most 1 GiB for each part.
+   * @example await startNode({ app, name: "shop", data: "./data", selectMemoryBytes: "2GB" });
+   */
+  selectMemoryBytes: option<Size>("a size", {
+    name: "select-memory",
+    unit: "MB",
+    help: "memory for the indexes of `select` in all parts; default an eighth of the machine's, at most 1GB a part",
+  }),
+  /**
    * Space for messages that wait for one peer, most of it on disk. When it is half full, requests from outside that send to this peer get
    * MK_OUTBOX_FULL (503); when it is full, every call to the peer throws it. Default 1 GiB.
    */

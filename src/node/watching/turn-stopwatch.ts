@@ -86,7 +86,11 @@ export class TurnStopwatch implements TurnWatch {
   }
 
   get isTurnLong(): boolean {
-    return performance.now() - this.#sinceMs > maxBatchMs;
+    return this.turnMs > maxBatchMs;
+  }
+
+  get turnMs(): number {
+    return performance.now() - this.#sinceMs;
   }
 
   begins(service: string, method: string): void {

@@ -16,6 +16,7 @@ const waitReasons = {
   read: "a read from disk",
   disk: "a disk that works",
   list: "the rebuild of a list",
+  index: "the index of a selection",
   pause: "the next batch of a comparison",
   erasure: "an erasure",
   outbox: "room in an outbox",

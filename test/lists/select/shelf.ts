@@ -46,6 +46,21 @@ export const noteName = (id: number): string => nameOfPath(["owners", "a", "note
 
 const shelfApp = app({ version: 1 }).keyed("owners/:owner", Owner).keyed("owners/:owner/notes/:id", Note);
 
+/** A clock by which every step of work on an index takes a millisecond, so that turns and the work between them come in slices. */
+export function slicingWatch() {
+  let ms = 0;
+  const restart = (): void => {
+    ms = 0;
+  };
+  return {
+    begins: restart,
+    ends: restart,
+    get turnMs() {
+      return ++ms;
+    },
+  };
+}
+
 export class Shelf extends KernelOnFiles {
   constructor(setting: KernelSetting = {}) {
     super(shelfApp, { audit: "off", ...setting });
@@ -54,13 +69,27 @@ export class Shelf extends KernelOnFiles {
     });
   }
 
+  /** Queues the handler, and returns what shows its outcome. */
+  begin(handler: (owner: Owner) => unknown, options: RequestOptions = {}) {
+    script.run = handler;
+    return this.ask(`${nameOfPath(["owners", "a"])}.${options.mustRead ? "read" : "run"}`, [], options);
+  }
+
   /** Returns the result of the handler, or throws its error. With `mustRead`, the message is `readOnly`. */
   run<T>(handler: (owner: Owner) => T, options: RequestOptions = {}): T {
-    script.run = handler;
-    const outcome = this.ask(`${nameOfPath(["owners", "a"])}.${options.mustRead ? "read" : "run"}`, [], options);
+    const outcome = this.begin(handler, options);
     this.settle();
+    for (let tries = 0; outcome() === undefined && this.waitsForIndex && tries < 1_000; tries++) this.pass(10);
     if (outcome()?.ok !== true) throw outcome()?.error ?? new Error("no answer");
     return outcome()!.value as T;
+  }
+
+  get waitsForIndex(): boolean {
+    return [...this.kernel.queue.lanes.conditions.all()].some(([kind]) => kind === "index");
+  }
+
+  get indexBytes(): number {
+    return this.kernel.view.keys.scanFigures.cacheBytes;
   }
 
   /** Returns the error as the handler sees it. */

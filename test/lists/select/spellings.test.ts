@@ -1,11 +1,9 @@
-/** Goal: a search finds what people type. Method: examples, and drawn texts for the caches. */
+/** Goal: a search finds what people type. Method: examples, and drawn texts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { select } from "maceken";
 import { foldedWords } from "#maceken/service/words.js";
-import type { ScannedRow } from "#maceken/lists/scan/scanned-row.js";
 import { SearchTerm } from "#maceken/lists/scan/search-term.js";
-import { signatureOfWords } from "#maceken/lists/scan/word-signature.js";
 import { Random } from "../../lib/random.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { byTag, Shelf } from "./shelf.ts";
@@ -44,6 +42,10 @@ test("a text is found at each keystroke, by its pieces, and not by other numbers
     ["12.05", ["012.05", '"12,05"'], ["12.5", "12,5", '"12.5"', "12.005", "١٢٫٥", "１２．５", "12.5 12-5"]],
     ["12.5", ['"12.5"'], ['"12.05"', "12.05", "12.0"]],
     ["EUR1.234.567,05 1,012.05", [], ["eur1.234.567,5", "1,012.5", "1.12"]],
+    ["An E-Mail on a long T-shirt", ["email", "EMAIL", "tshirt", "e-mail"], ["along", "emai", '"email"', "anemail"]],
+    ["email x-rays", ["e-mail", "xrays"], ["em-ail", '"e mail"', "xray"]],
+    ["Total: $1,250.00 of 3 000 000", ["1250", "1250.00", "3000000", "1,250"], ["12500", "1251", "125000", "300000"]],
+    ["1250.5", ["1,250", "1,250.5", "1.250,5"], ["12,50", "1,251"]],
     ["1042 4200", ["42"], ["042", '"42"', "200"]],
     ["1\ufe0f\u20e3Onboarding \u2139\ufe0fHolidays #\u20e3Tags", ["onboarding", "holidays", "tags"], ["i"]],
     ['Pipe 1/2" to 3/4"', ['3/4" pipe 1/2"'], ["12"]],
@@ -56,7 +58,7 @@ test("a text is found at each keystroke, by its pieces, and not by other numbers
   }
 });
 
-test("neither the fast path for ASCII nor a signature changes a result, and each text finds itself", () => {
+test("the fast path for ASCII changes no result, and each text finds itself", () => {
   const random = new Random(firstSeedOf(1));
   const pieces = ["a", "aB", "0", "00", "1", "10", "'", "`", "-"];
   const draw = (max: number): string => Array.from({ length: random.below(max) }, () => random.from(pieces)).join("");
@@ -66,14 +68,7 @@ test("neither the fast path for ASCII nor a signature changes a result, and each
     texts.map((text) => foldedWords(`${text}…`)),
     all,
   );
-  const terms = new Map(all.filter(Boolean).map((words) => [words, new SearchTerm(words)]));
-  for (const [words, own] of terms) {
-    const row = { encoded: ` ${words} `, wordsStart: 0 } as ScannedRow;
-    const signature = signatureOfWords(row.encoded, 0);
-    assert.ok(own.isIn(row, undefined), words);
-    for (const [typed, term] of terms)
-      assert.equal(term.isIn(row, signature), term.isIn(row, undefined), `${typed}: ${words}`);
-  }
+  for (const words of all.filter(Boolean)) assert.ok(new SearchTerm(words).weightIn(` ${words} `, 0) > 0, words);
 });
 
 test("whole words rank above beginnings, however long their text is", () => {

@@ -1,5 +1,5 @@
 /**
- * All differences that twins may have. There is one row for each exception in the section "Keys that sleep" of docs/guarantees.md, under
+ * All differences that twins may have. There is one row for each exception in the section "Keys that sleep" of docs/reference/guarantees.md, under
  * its words in bold, and a test keeps both in step. An observation must be equal in all twins unless a row excuses it.
  */
 

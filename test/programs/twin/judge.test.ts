@@ -25,7 +25,7 @@ const caught = (to: string, ...body: Script): Script => [
 ];
 
 test("the allowed differences are the exceptions that the guarantees list for keys that sleep", () => {
-  const section = read("../../../docs/guarantees.md").split("### Keys that sleep")[1]!.split("\n#")[0]!;
+  const section = read("../../../docs/reference/guarantees.md").split("## Keys that sleep")[1]!.split("\n#")[0]!;
   const items = section.split("\n").filter((line) => line.startsWith("- "));
   assert.deepEqual(
     items.map((item) => /\*\*(.+?)[.,:]?\*\*/.exec(item)?.[1]),

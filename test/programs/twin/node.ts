@@ -18,20 +18,24 @@ export interface Twin {
   /** The chance in percent that all keys fall asleep after a step, if the node is idle and if it is busy. */
   readonly sleeps?: { readonly idle: number; readonly busy: number };
   readonly crashes?: true;
-  /** The size of the scan cache is one of these, by the seed. */
-  readonly scanCacheBytes: readonly number[];
+  /** The limits of the indexes for selections are one of these, by the seed. */
+  readonly indexes: readonly { readonly selectMemoryBytes: number; readonly segmentRows: number }[];
   /** An app with `parts: false` has one part all the same. */
   readonly parts?: number;
 }
 
-const scanCache = { none: 0, fewRows: 4_000, allRows: 10_000_000 } as const;
+const index = {
+  none: { selectMemoryBytes: 0, segmentRows: 2 },
+  tiny: { selectMemoryBytes: 12_000, segmentRows: 2 },
+  large: { selectMemoryBytes: 10_000_000, segmentRows: 3 },
+} as const;
 
 /** The others are compared with the first. */
 export const twins: readonly Twin[] = [
-  { name: "awake", scanCacheBytes: [scanCache.none] },
-  { name: "asleep", sleeps: { idle: 100, busy: 0 }, scanCacheBytes: Object.values(scanCache) },
-  { name: "restarted", sleeps: { idle: 8, busy: 2 }, crashes: true, scanCacheBytes: [scanCache.allRows] },
-  { name: "in parts", sleeps: { idle: 50, busy: 20 }, crashes: true, parts: 2, scanCacheBytes: [scanCache.allRows] },
+  { name: "awake", indexes: [index.none] },
+  { name: "asleep", sleeps: { idle: 100, busy: 0 }, indexes: Object.values(index) },
+  { name: "restarted", sleeps: { idle: 8, busy: 2 }, crashes: true, indexes: [index.large] },
+  { name: "in parts", sleeps: { idle: 50, busy: 20 }, crashes: true, parts: 2, indexes: [index.large] },
 ];
 
 const downMs = 5;
@@ -81,7 +85,7 @@ export class TwinNode {
   }
 
   #overrides({ name, timeline, network, limits, listener, runEffect }: MachinePorts): Partial<MachinePorts> {
-    const { sleeps = { idle: 0, busy: 0 }, scanCacheBytes } = this.#twin;
+    const { sleeps = { idle: 0, busy: 0 }, indexes } = this.#twin;
     const { seed } = this.#program;
     this.timeline = timeline;
     // A power loss closes connections too. One that is half-open before its greeting keeps parts apart for two seconds, which is longer than a tick.
@@ -92,7 +96,7 @@ export class TwinNode {
         ...limits,
         retryAttempts: 0,
         turnsPerStep: seed % 4 === 1 ? 250 : 1,
-        scanCacheBytes: scanCacheBytes[seed % scanCacheBytes.length]!,
+        ...indexes[seed % indexes.length]!,
       },
       audit: seed % 4 === 0 ? "amortised" : "off",
       sleepsNow: (isIdle) => this.#random.chance(isIdle ? sleeps.idle : sleeps.busy),

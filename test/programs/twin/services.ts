@@ -82,7 +82,11 @@ const classOf = (kind: string): any => ({ orgs: Org, items: itemClass, tasks: ta
 /** The third list has only rows of the other two, unless they show half of a turn, or its selection is out of date. */
 function globalRows(): string[] {
   const { even, odd, all } = Item.lists;
-  return [...new Set<string>([even(), odd(), select(all())].flatMap((rows) => rows.page({ limit: 1_000 }).rows))];
+  return [
+    ...new Set<string>(
+      [even(), odd(), select(all(), { where: () => true })].flatMap((rows) => rows.page({ limit: 1_000 }).rows),
+    ),
+  ];
 }
 
 class Member extends Service<typeof effects> {
@@ -288,7 +292,11 @@ function runSelection(selection: Selection): unknown {
     case "sum":
       return found.sum(summand);
     case "sumBy":
-      return found.sumBy(({ value }) => value > 5, summand);
+      // Unlike `summand`, these callbacks call nothing that is imported, so the index keeps their results.
+      return found.sumBy(
+        ({ value }) => value > 5,
+        ({ value }) => [value / 10, 2 ** 60, -(2 ** 60)][value % 3]!,
+      );
     case "best":
       return found.best(limit).map(({ path }) => path);
     case "pages": {
