@@ -6,6 +6,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import { findLog, type FoundLog } from "../driver/node-log.ts";
+import type { FoundDatabase, OwnedLog } from "../database/owned-log.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { StoppedKernel } from "../kernel/stopped-kernel.ts";
 import { backupError, readManifest } from "../log/disk/data-directory.ts";
@@ -123,6 +124,12 @@ export class StoppedNode {
     }
   }
 
+  /** Pauses all effects durably, and ends the use of this object. The log stays with its owner. */
+  pauseAllEffects(): Promise<void> {
+    this.#kernel.pauseAllEffects();
+    return this.commit().finally(() => this.#sorted.close());
+  }
+
   /** Releases the log, so that another process can own the node. */
   release(): Promise<void> {
     this.#sorted.close();
@@ -150,31 +157,25 @@ async function ownDatabase(url: string, node: string): Promise<OwnedLocation> {
   const { lock, found } = await lockWorkingDirectory(await findDatabase(url, node, 0));
   try {
     const log = await OwnedLog.open(found, () => {});
-    const release = async (): Promise<void> => {
-      await log.release();
-      await lock.release();
-    };
-    const fails = async (): Promise<never> => {
-      await Promise.race([
-        new Promise<never>((_, reject) => log.whenLost(reject)),
-        delay(databaseTimeoutMs, undefined, { ref: false }),
-      ]);
-      throw new MaceKenError(
-        "MK_DATABASE_UNAVAILABLE",
-        `${found.url.shown} does not answer any more; it is not known whether anything was done`,
-        { remedy: "Look at the result with the command's `ls` when the database is back, before you repeat it." },
-      );
-    };
-    return {
-      directory: found.directory,
-      disk: log.disk,
-      fails,
-      settle: () => log.settle(),
-      store: () => log.store(),
-      release,
-    };
+    return { ...ownedDatabase(found, log), release: () => log.release().then(() => lock.release()) };
   } catch (error) {
     await lock.release();
     throw error;
   }
+}
+
+export function ownedDatabase({ directory, url }: FoundDatabase, log: OwnedLog): OwnedLocation {
+  const fails = async (): Promise<never> => {
+    await Promise.race([
+      new Promise<never>((_, reject) => log.whenLost(reject)),
+      delay(databaseTimeoutMs, undefined, { ref: false }),
+    ]);
+    throw new MaceKenError(
+      "MK_DATABASE_UNAVAILABLE",
+      `${url.shown} does not answer any more; it is not known whether anything was done`,
+      { remedy: "Look at the result with the command's `ls` when the database is back, before you repeat it." },
+    );
+  };
+  const settle = (): Promise<void> => log.settle();
+  return { directory, disk: log.disk, fails, settle, store: () => log.store(), release: () => log.release() };
 }

@@ -16,7 +16,7 @@ import { checkedKeyFiles } from "./named-files.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";
 import { inPart } from "../command/each-part.ts";
 import { assertComplete, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
-import { type RestorePlan, timeOfBackups } from "./restore-plan.ts";
+import { type RestorePlan, shouldPauseEffects, timeOfBackups } from "./restore-plan.ts";
 import { type RestoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 /** `sources`: all old parts, in order and locked. `count`: the number of new parts. A dry run may have no `target`. */
@@ -59,7 +59,7 @@ export async function planDivision(
     move,
     withLogs: (action) =>
       withTemporaryDirectory(input, (directory) =>
-        action(divider.write(directory, input.flags["pause-effects"] === true)),
+        action(divider.write(directory, shouldPauseEffects(input, move))),
       ),
     describeParts: (written) => ({
       parts: keys.map((own, index) => ({

@@ -60,7 +60,7 @@ export async function planCopies(
   const count = sources.length;
   const copies: LogCopy[] = [];
   for (const [index, source] of sources.entries()) {
-    const reading = readCopy(source, { index, count }, input.flags["pause-effects"] === true);
+    const reading = readCopy(source, { index, count }, !input.values["retire"] && shouldPauseEffects(input));
     copies.push(await reading.catch((error: unknown) => Promise.reject(inPart(count > 1 ? index : undefined, error))));
   }
   const common = { turns: copies.map(({ turn }) => turn), time: timeOfBackups(sources) };
@@ -77,6 +77,11 @@ export async function planCopies(
     withLogs: (action) => action(copies.map(({ log, incarnation }) => ({ ...log, incarnation }))),
     ...(count > 1 && { describeParts }),
   };
+}
+
+/** An effect may have run in the lost turns. A move loses none. */
+export function shouldPauseEffects({ flags }: CommandInput, move?: MovePlan): boolean {
+  return flags["pause-effects"] === true || (move === undefined && flags["run-effects"] !== true);
 }
 
 /** The time of the last of these backups. A data directory has none. */

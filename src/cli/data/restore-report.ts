@@ -3,6 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { damaged } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
+import { resumeCommand } from "../../observe/format/pauses.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import { formatLosses, type LostData } from "./losses.ts";
@@ -127,7 +128,12 @@ export function formatOpenCalls(name: string, forPeers: Pick<Restored, "peers" |
   return `Restoring ${name}: its open calls (${calls}) and those of its peers to it will ${fateOfCalls(forPeers)}. To move a node that was stopped cleanly and keep all its calls, use --retire instead.\n`;
 }
 
-export function formatRestored(restored: Restored): string {
+/** `location`: the words that name the node on the command line. */
+export function formatPausedEffects(location: string): string {
+  return `All effects are paused, because some may have run since. Compare, and then resume them: ${resumeCommand({ effect: null }, location)}`;
+}
+
+export function formatRestored(restored: Restored, words: string): string {
   const { name, turn, at, directory, bytes, lostTurns = 0, until, peers, replaced, parts, before } = restored;
   const old = parts?.slice(0, before?.parts).map((part) => part.turn) ?? [turn];
   const moment = old.length === 1 ? `turn ${turn}` : `its parts' turns ${old.join(", ")}`;
@@ -151,7 +157,7 @@ export function formatRestored(restored: Restored): string {
       `WARNING: the archive of part ${endsFirst.part} ends at ${endsFirst.at}, and another part's goes on to ${endsFirst.others}. Unless part ${endsFirst.part} was idle, its later turns are lost too, and are not counted here.`,
     );
   lines.push(...formatLosses(restored.lost), ...formatParts(restored));
-  if (restored.pausesEffects === true) lines.push("All effects are paused until `maceken effects resume DIR --all`.");
+  if (restored.pausesEffects === true) lines.push(formatPausedEffects(words));
   if (peers.length > 0)
     lines.push(`These peers notice it at the next contact. Calls without an answer ${fateOfCalls(restored)}:`);
   for (const { name: peer, calls, messages, since } of peers) {

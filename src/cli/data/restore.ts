@@ -5,6 +5,7 @@
  * (early-mark.ts) and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
  */
 import { dirname, resolve } from "node:path";
+import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { validatePartCount } from "../../base/part.ts";
 import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
@@ -18,13 +19,13 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
-import { logOption } from "../command/log-option.ts";
+import { locationWords, logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { withEarlyMark } from "./early-mark.ts";
 import { skipDamagedOption } from "./losses.ts";
-import { planCopies } from "./restore-plan.ts";
-import { formatOpenCalls, formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
+import { planCopies, shouldPauseEffects } from "./restore-plan.ts";
+import { formatOpenCalls, formatPausedEffects, formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
 import { restoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 export const command: CommandSpec = {
@@ -39,12 +40,13 @@ export const command: CommandSpec = {
     "Everything that the node did after the restored state is lost. Its peers notice this at the next contact: calls between",
     "them and the node that have no answer yet go on if both nodes still have them, and otherwise fail with MK_PEER_LOST.",
     "Never start the old directory again: peers refuse it from then on.",
+    "An effect may have run after the restored state, so all effects wait for `maceken effects resume DIR --all`.",
     "",
     "All parts of a node are restored together, to one point in time. --parts can raise the number of parts, but never lower it.",
     "",
     "To move a node to another directory or database, name its old data with --retire. No node starts on them afterwards.",
     "Moving a node, or raising its number of parts, does not count as a restore if the node was stopped cleanly, BACKUP was made",
-    "after that, and the node has not run since. It then keeps its data id, and its peers see only a delay. The command checks",
+    "after that, and the node has not run since. It keeps its data id, its effects run, and its peers see only a delay. The command checks",
     "this against the old data, which --retire names or, for more parts, DIR may contain. With --retire, a restore is refused.",
     "The output says whether the node keeps its data id, also with --dry-run (`keepsIncarnation` with --json).",
     "",
@@ -94,7 +96,8 @@ export const command: CommandSpec = {
       help: "move the node without losing calls: where its old data are; they are marked as a backup",
     },
     "skip-damaged": skipDamagedOption,
-    "pause-effects": { type: "boolean", help: "no effect runs in the restored node until `maceken effects resume`" },
+    "run-effects": { type: "boolean", help: "do not pause the effects, although some may then run a second time" },
+    "pause-effects": { type: "boolean", help: "pause the effects even if the node only gets more parts" },
     "dry-run": {
       type: "boolean",
       help: "only say what would be lost, what peers would notice, and whether DIR would be refused",
@@ -116,9 +119,11 @@ async function run(input: CommandInput): Promise<number> {
   if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
   if (input.values["retire"] !== undefined && directory === undefined)
     throw usage(command, "--retire needs BACKUP and DIR");
-  for (const flag of ["skip-damaged", "pause-effects"])
-    if (input.flags[flag] === true && backup === undefined) throw usage(command, `--${flag} needs BACKUP`);
-  if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input.flags["json"] === true);
+  if (input.flags["skip-damaged"] === true && backup === undefined) throw usage(command, "--skip-damaged needs BACKUP");
+  if (input.flags["run-effects"] === true && input.flags["pause-effects"] === true)
+    throw usage(command, "give either --run-effects or --pause-effects, not both");
+  installRuntime();
+  if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
   const restoreAll = (): Promise<number> => restoreFrom(input, backup, count);
@@ -136,8 +141,6 @@ async function restoreFrom(input: CommandInput, backup: string, count: number | 
     const sources = (parts?.places ?? [backup]).map((each) => ({ directory: each }));
     return restore(input, sources, count);
   }
-  const { installRuntime } = await import("../../async/install.ts");
-  installRuntime();
   const isBeside = input.flags["dry-run"] !== true && input.values["log"] === undefined;
   const beside = isBeside ? resolve(input.arguments["DIR"]!) : undefined;
   return withArchived(command, input, backup, beside, (moments, skipped) =>
@@ -160,10 +163,12 @@ interface Source {
   readonly archived?: ArchivedMoment;
 }
 
-async function runRenewal(log: string, json: boolean): Promise<number> {
-  const nodes = await renewAll(log);
-  if (json) await printJson({ nodes });
-  else await print(`${nodes.join(", ") || "no node"}: peers notice at the next contact that the data are older\n`);
+async function runRenewal(log: string, input: CommandInput): Promise<number> {
+  const pausesEffects = shouldPauseEffects(input);
+  const nodes = await renewAll(log, pausesEffects);
+  const renewed = `${nodes.join(", ") || "no node"}: peers notice at the next contact that the data are older\n`;
+  if (input.flags["json"] === true) await printJson({ nodes, ...(pausesEffects && { pausesEffects }) });
+  else await print(pausesEffects ? `${renewed}${formatPausedEffects("NAME --log URL")}\n` : renewed);
   return exitCode.ok;
 }
 
@@ -172,7 +177,8 @@ async function runRenewal(log: string, json: boolean): Promise<number> {
  * they would give numbers to messages that their peers have already seen, and these would be lost. Returns the names of
  * the nodes. Errors: MK_DIRECTORY_LOCKED if one of them runs, and those of a start.
  */
-async function renewAll(log: string): Promise<string[]> {
+async function renewAll(log: string, pausesEffects: boolean): Promise<string[]> {
+  const { ownedDatabase, StoppedNode } = await import("../../node/stopped-node.ts");
   const { findDatabase, nodesOf, OwnedLog } = await import("../../database/owned-log.ts");
   const names = await nodesOf(log);
   // All nodes must have stopped before the first log is changed. A node that starts in the meantime is refused.
@@ -180,13 +186,15 @@ async function renewAll(log: string): Promise<string[]> {
   try {
     for (const name of names) {
       const found = await findDatabase(log, name, 0);
-      owned.push({ directory: found.directory, log: await OwnedLog.open(found, () => {}, true) });
+      owned.push({ found, log: await OwnedLog.open(found, () => {}, true) });
     }
-    for (const { directory, log: each } of owned) {
+    for (const { found, log: each } of owned) {
+      const { directory } = found;
       const { disk } = each;
       ensureDirectory(disk, directory);
       const manifest = readManifest(disk, directory);
       if (manifest === null || !manifest.born) continue;
+      if (pausesEffects && manifest.backup === undefined) await new StoppedNode(ownedDatabase(found, each)).pauseAllEffects();
       const renewed = { ...manifest, restoredAs: newIncarnation() };
       withLogErrors(() => writeManifest(disk, directory, renewed));
       await each.store();
@@ -221,8 +229,6 @@ async function restore(
   try {
     // Nobody may write to the source while it is read.
     for (const each of sources) if (each.manifest.backup === undefined) locks.push(await lockDirectory(each.directory));
-    const { installRuntime } = await import("../../async/install.ts");
-    installRuntime();
     const resolved = { ...input, arguments: target === undefined ? {} : { DIR: target } };
     const report = await (input.flags["skip-damaged"] === true ? restoreReadable : restoreLogs)(
       resolved,
@@ -231,7 +237,7 @@ async function restore(
     );
     const restored: Restored = { ...report, ...(skipped.length > 0 && { skipped }) };
     if (input.flags["json"] === true) await printJson(restored);
-    else await print(formatRestored(restored));
+    else await print(formatRestored(restored, target === undefined ? "DIR" : locationWords(resolved)));
   } finally {
     for (const lock of locks) await lock.release();
   }
@@ -262,7 +268,6 @@ function restoreReadable(input: CommandInput, damaged: readonly RestoreSource[],
 /** Plans the restore and, unless this is a dry run, writes it to DIR. The `sources` are locked. */
 async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[], count: number): Promise<Restored> {
   const { name } = sources[0]!.manifest;
-  const pausesEffects = input.flags["pause-effects"] === true;
   const target = input.arguments["DIR"] === undefined ? undefined : restoreTarget(input, name, count);
   const isCopy = count === sources.length && (count === 1 || input.values["retire"] !== undefined);
   const planRestore = isCopy ? planCopies : (await import("./restore-division.ts")).planDivision;
@@ -285,7 +290,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
     }),
     ...(stranded.length > 0 && { stranded }),
     ...(warnings.length > 0 && { warnings }),
-    ...(pausesEffects && { pausesEffects }),
+    ...(shouldPauseEffects(input, plan.move) && { pausesEffects: true }),
     ...plan.forPeers,
     ...(input.values["retire"] !== undefined && { retired: plan.move!.shown }),
     ...(written && {

@@ -3,6 +3,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { formatName } from "../../base/service-key.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { formatListState } from "../../observe/format/list-state.ts";
+import { resumeCommand } from "../../observe/format/pauses.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { SpareFigures } from "../../observe/state/metrics.ts";
 import type { KeyFigures } from "../../observe/state/key-figures.ts";
@@ -86,6 +87,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     lists,
     erasing,
     sleep,
+    pausedEffects,
     throttledEffects = [],
     missingThreads = [],
     mismatches = [],
@@ -98,6 +100,8 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     if (name === "keyedServices") lines.push(...keyLines(kinds, lists, erasing));
   }
   if (spare !== undefined) lines.push(["spare", spareText(spare)]);
+  const paused = pausedEffects?.includes("") ? "all" : pausedEffects?.join(", ");
+  if (paused) lines.push(["paused effects", `${paused}, until \`${resumeCommand({ effect: null })}\``]);
   for (const { name, until } of throttledEffects)
     lines.push([`effect ${name}`, `throttled until ${until}, or until \`maceken effects retry\``]);
   for (const { name, part, why, consequence } of missingThreads)

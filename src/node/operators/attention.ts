@@ -505,10 +505,12 @@ function failedLists({ state }: KernelView): Attention[] {
 }
 
 /** Paused effects are reported because the operator may have forgotten to resume them. */
-function pausedEffects({ state }: KernelView): Attention[] {
+function pausedEffects({ state, options }: KernelView): Attention[] {
   const { paused = [], pausedOwners = [] } = pausesOf(state);
+  const isRestored = state.restoredAt !== undefined;
+  const areAll = isRestored && paused.length > 0 && Object.keys(options.app.effects).every((name) => paused.includes(name));
   const pauses = [
-    ...paused.map((name) => ({ what: `${name} is paused`, pause: { effect: name } })),
+    ...(areAll ? [null] : paused).map((effect) => ({ what: `${effect ?? "Every effect"} is paused`, pause: { effect } })),
     ...pausedOwners.map(({ owner, effect }) => ({
       what: `${effect ?? "every effect"} is paused for ${owner}`,
       pause: { owner, effect },
@@ -517,8 +519,8 @@ function pausedEffects({ state }: KernelView): Attention[] {
   return pauses.slice(0, maxOfKind).map(({ what, pause }) => ({
     level: "warn",
     what,
-    why: "an operator has paused this effect: what asks for it waits",
-    remedy: `Resume it as soon as it can work again: ${resumeCommand(pause)}`,
+    why: `${isRestored ? "a restore or " : ""}an operator has paused it: what asks for it waits`,
+    remedy: `Resume it as soon as it can safely run: ${resumeCommand(pause)}`,
     see: "effects",
   }));
 }

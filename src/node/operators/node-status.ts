@@ -27,6 +27,8 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   readonly waitingMessages?: number;
   /** The effects that `Throttled` has paused for all keys. Absent if there are none. */
   readonly throttledEffects?: readonly { readonly name: string; readonly until: string }[];
+  /** The effects that are paused for all owners. Absent if there are none. An empty name stands for all. */
+  readonly pausedEffects?: readonly string[];
   readonly heldBack?: string | null;
   /** Absent if there are none. */
   readonly missingThreads?: readonly MissingThread[];
@@ -119,6 +121,7 @@ function storedFigures(kernel: KernelView, unawaitedCalls: number | undefined): 
     ...(unawaitedCalls !== undefined && { unawaitedCalls }),
     deferred: state.deferred.size,
     effects: totals.effects,
+    ...(state.paused?.size && { pausedEffects: [...state.paused] }),
     ...throttlingOf(kernel),
     idempotencyKeys: idempotency.inMemory + idempotency.onDisk,
     sessions: state.sessions.size,

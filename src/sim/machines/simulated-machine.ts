@@ -373,7 +373,7 @@ export class SimulatedMachine {
 }
 
 /**
- * Does what `maceken restore` does, on simulated disks. The node goes on from the backup as a new incarnation, so its peers
+ * Does what `maceken restore --run-effects` does, on simulated disks. The node goes on from the backup as a new incarnation, so its peers
  * learn that it has lost what came after. The backup does not change.
  */
 export function restoredDisk(backup: MemoryDisk, incarnation: string): MemoryDisk {
