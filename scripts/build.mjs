@@ -45,16 +45,25 @@ const inlinedPackages = {
     const find = `const find = (path) => (path === "./shared" ? shared : btree);`;
     return `import btree from "sorted-btree";\n${find}\n${run("shared")}\n${run("bulkLoad")}\nexport default bulkLoad;`;
   },
+  async "@exodus/bytes/encoding-lite.js"() {
+    const input = fileURLToPath(import.meta.resolve("@exodus/bytes/encoding-lite.js"));
+    await using bundled = await rolldown({ input, platform: "node" });
+    const { output } = await bundled.generate({ minify: true });
+    return `/*! @exodus/bytes:\n${readFileSync(join(input, "../LICENSE"), "utf8")}*/\n${output[0].code}`;
+  },
 };
 
 const inlining = {
   name: "inlined packages",
   // Under its bare name, because the bundle names each module, and must not depend on where this one is installed.
   resolveId: {
-    filter: { id: /^(?:croner|sorted-btree.*)$/ },
+    filter: { id: /^(?:croner|sorted-btree.*|@exodus.*-lite\.js)$/ },
     handler: (id) => ({ id: `\0${id}`, moduleSideEffects: false }),
   },
-  load: { filter: { id: /^.(?:croner|sorted-btree.*)$/ }, handler: (id) => inlinedPackages[id.slice(1)]() },
+  load: {
+    filter: { id: /^.(?:croner|sorted-btree.*|@exodus.*-lite\.js)$/ },
+    handler: (id) => inlinedPackages[id.slice(1)](),
+  },
 };
 
 function packageText(name, licence, wrap) {

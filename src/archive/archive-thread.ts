@@ -7,6 +7,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { openStore } from "./archive-location.ts";
@@ -54,14 +55,7 @@ export type FromThread =
   | { readonly say: "progress"; readonly progress: ArchiveProgress }
   /** The main thread replies with `snapshot taken`. */
   | { readonly say: "take snapshot" }
-  /** The store is versioned, so removed objects still take space. */
-  | { readonly say: "only hidden" }
-  /** The archive has lost these files, which are uploaded again. */
-  | { readonly say: "lost"; readonly names: readonly string[] }
-  /** Other nodes have written these folders under this node's name. */
-  | { readonly say: "namesakes"; readonly folders: readonly string[] }
-  /** A new line, a folder with a gapless sequence of turns, has begun. */
-  | { readonly say: "line"; readonly hasGap: boolean };
+  | { readonly say: "note"; readonly note: Note };
 export type ToThread = "snapshot taken" | "finish" | CurrentFacts;
 
 /** The poll intervals: while turns wait for their batch to fill, and while no turns wait. */
@@ -91,6 +85,11 @@ if ("checkedName" in workerData) {
 
 const data = workerData as ThreadData;
 const send = (message: FromThread): void => port.postMessage(message);
+const inform = (message: string): void => send({ say: "note", note: { level: "info", message } });
+const warn = (what: string, more: Partial<Note> = {}): void =>
+  send({ say: "note", note: { level: "warn", ...more, message: `the archive in ${data.location} ${what}` } });
+const andOthers = ([first, ...others]: readonly string[]): string =>
+  others.length === 0 ? first! : `${first} and ${others.length} more`;
 
 let progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: data.trouble };
 const reportProgress = (change: Partial<ArchiveProgress>): void => {
@@ -100,6 +99,7 @@ const reportProgress = (change: Partial<ArchiveProgress>): void => {
 
 let { current } = data;
 let isLogClosed = false;
+let hasNotedVersions = false;
 let wake = (): void => {};
 let snapshotTaken = (): void => {};
 port.on("message", (message: ToThread) => {
@@ -127,14 +127,33 @@ const writer = new ArchiveWriter({
     }),
   listedSorted: () => current.listed,
   parts: () => current.parts,
-  onNamesakes: (folders) => send({ say: "namesakes", folders }),
   onProgress: reportProgress,
-  onLost: (names) => send({ say: "lost", names }),
-  onCleaned: ({ trouble, isOnlyHidden }) => {
-    reportProgress({ uncleaned: trouble });
-    if (isOnlyHidden) send({ say: "only hidden" });
+  onNamesakes: (folders) =>
+    warn(`has turns of another node called ${data.name}: ${andOthers(folders.toReversed())}`, {
+      code: "MK_ARCHIVE_OTHER_NODE",
+    }),
+  onLost(names) {
+    const remedy = "Remove any rule of the store that deletes old objects, and run `maceken archive --verify`.";
+    warn(`has lost files, which are uploaded again: ${andOthers(names)}`, {
+      code: "MK_ARCHIVE_DAMAGED",
+      fields: { remedy },
+    });
   },
-  onLine: (hasGap) => send({ say: "line", hasGap }),
+  onCleaned({ trouble, isOnlyHidden }) {
+    reportProgress({ uncleaned: trouble });
+    if (isOnlyHidden && !hasNotedVersions)
+      inform(
+        `${data.location} keeps old versions of the objects that the node removes: only a lifecycle rule of the bucket frees their space`,
+      );
+    hasNotedVersions ||= isOnlyHidden;
+  },
+  onLine(hasGap) {
+    if (hasGap)
+      warn(
+        "has a gap: some turns were not archived before the node needed their space, or before it grew. `maceken archive` shows it",
+      );
+    else if (progress.trouble === null) inform(`from now on, every turn is archived in ${data.location}`);
+  },
 });
 
 function pause(ms: number): Promise<void> {

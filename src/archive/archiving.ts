@@ -49,7 +49,6 @@ export class Archiving {
   #thread: Worker | undefined;
   #ended: Promise<void> = Promise.resolve();
   #isInTrouble = false;
-  #hasNotedVersions = false;
 
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
@@ -151,16 +150,7 @@ export class Archiving {
       if (message.say === "progress") this.#onProgress(message.progress);
       else if (message.say === "take snapshot")
         void this.#takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
-      else if (message.say === "only hidden") this.#noteVersions();
-      else if (message.say === "lost") this.#noteLost(message.names);
-      else if (message.say === "namesakes") this.#noteNamesakes(message.folders);
-      else if (message.hasGap)
-        this.#onNote({
-          level: "warn",
-          message: `the archive in ${this.#location} has a gap: some turns were not archived before the node needed their space, or before it grew. \`maceken archive\` shows it`,
-        });
-      else if (!this.#isInTrouble)
-        this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
+      else if (message.say === "note") this.#onNote(message.note);
     });
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
   }
@@ -171,34 +161,6 @@ export class Archiving {
     const waitingSinceMs = progress.waitingSinceMs ?? wallMs();
     this.#isInTrouble = true;
     this.kept.reached({ ...progress, waitingSinceMs, trouble: `its thread has ended: ${why}` });
-  }
-
-  #noteLost(names: readonly string[]): void {
-    const others = names.length === 1 ? "" : ` and ${names.length - 1} more`;
-    this.#onNote({
-      level: "warn",
-      code: "MK_ARCHIVE_DAMAGED",
-      message: `the archive in ${this.#location} has lost files, which are uploaded again: ${names[0]}${others}`,
-      fields: { remedy: "Remove any rule of the store that deletes old objects, and run `maceken archive --verify`." },
-    });
-  }
-
-  #noteNamesakes(folders: readonly string[]): void {
-    const others = folders.length === 1 ? "" : ` and ${folders.length - 1} more`;
-    this.#onNote({
-      level: "warn",
-      code: "MK_ARCHIVE_OTHER_NODE",
-      message: `the archive in ${this.#location} has turns of another node called ${this.#node!.name}: ${folders.at(-1)}${others}`,
-    });
-  }
-
-  #noteVersions(): void {
-    if (this.#hasNotedVersions) return;
-    this.#hasNotedVersions = true;
-    this.#onNote({
-      level: "info",
-      message: `${this.#location} keeps old versions of the objects that the node removes: only a lifecycle rule of the bucket frees their space`,
-    });
   }
 
   #onProgress(progress: KeptForArchive["progress"]): void {

@@ -89,7 +89,9 @@ export class Cleaner {
         refusal ??= messageOf((error as Error).cause ?? error);
       }
     }
-    return refusal;
+    const namesakes = lines.filter(({ node }) => node === own.node);
+    const cold = (await withOwners(store, namesakes)).find(({ isCold }) => isCold);
+    return refusal ?? (cold ? `${cold.folder} is in a storage class that cannot be read` : null);
   }
 
   async #remove(all: readonly Superfluous[]): Promise<void> {

@@ -16,7 +16,7 @@ import { framesOfPiece, type PieceFrame } from "./log-pieces.ts";
 import { archiveDamaged, getChecked, type ObjectStore } from "./object-store.ts";
 import { listFiles, type NamedFiles, neededFiles, neededPieces } from "./restore-needs.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
-import type { Stretch, Wanted } from "./stretches.ts";
+import { isAtOrBefore, type Stretch, type Wanted } from "./stretches.ts";
 
 /** Objects are fetched concurrently, because latency dominates the time for small ones. */
 const fetchedAtOnce = 16;
@@ -36,8 +36,7 @@ export async function fetchMoment(
 ): Promise<Moment> {
   const isReached = ({ turn, ms }: Moment): boolean =>
     wanted !== undefined && ("turn" in wanted ? turn >= wanted.turn : ms > wanted.ms);
-  const isIn = ({ turn, ms }: Moment): boolean =>
-    wanted === undefined || ("turn" in wanted ? turn <= wanted.turn : ms <= wanted.ms);
+  const isIn = (moment: Moment): boolean => isAtOrBefore(moment, wanted);
   const { folder } = stretch;
   const snapshot = stretch.snapshots.findLast(isIn)!;
   const content = await readSnapshotObject(store, folder, snapshot);
@@ -100,7 +99,7 @@ export async function fetchFiles(
   };
   let at = 0;
   for await (const bytes of inOrder(answers, get))
-    writeWhole(disk, pathIn(directory, answersName(answers[at++]!.number)), bytes);
+    await writeFiles(disk, directory, [{ name: answersName(answers[at++]!.number), bytes: bytes.length }], [bytes]);
   const files = Array.from(sorted, ([label, { bytes }]) => ({ name: sortedName(sortedIdOf(label).number), bytes }));
   const chunks = [...sorted.values()].flatMap((file) => file.chunks);
   await writeFiles(disk, directory, files, inOrder(chunks, get, sortedAtOnce));
@@ -158,7 +157,7 @@ async function writeFiles(
   disk: Disk,
   directory: string,
   files: readonly { readonly name: string; readonly bytes: number }[],
-  chunks: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<void> {
   let file = 0;
   let at = 0;
@@ -178,12 +177,6 @@ async function writeFiles(
       at = 0;
     }
   }
-}
-
-function writeWhole(disk: Disk, path: string, bytes: Uint8Array): void {
-  const file = disk.create(path);
-  disk.write(file, 0, bytes, 0, bytes.length);
-  closeFile(disk, file);
 }
 
 /**

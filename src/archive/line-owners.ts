@@ -12,17 +12,21 @@ import type { ObjectStore, StoredObject } from "./object-store.ts";
 
 export interface LineOwner {
   /**
-   * Equal for the lines of one node, also across restores. Undefined if no snapshot was begun. An incarnation whose manifests
-   * cannot be read counts as a node of its own.
+   * Equal for the lines of one node, also across restores. Undefined if no snapshot was begun, or if the manifests are in cold
+   * storage. An incarnation whose manifests are damaged or forbidden counts as a node of its own.
    */
   readonly owner: string | undefined;
   /** The fingerprint of the TLS key, if it is known. */
   readonly key?: string;
+  /** Whether the store has moved the manifests to a class from which they cannot be read, such as Glacier. */
+  readonly isCold?: boolean;
 }
 
 export type OwnedLine = ArchiveLine & LineOwner;
 
 const maxManifestBytes = 2_048;
+/** The errors of S3 and of file systems for an object that is forbidden or empty, and for a folder that is none. */
+const lastingFailures = /\b(?:AccessDenied|InvalidRange|EACCES|EPERM|ENOTDIR|EISDIR)\b/;
 
 /**
  * A restore keeps the salt and the TLS key, except that it gives new keys to the parts above 0. The salt also tells a node from
@@ -33,7 +37,7 @@ export function ownerIn({ name, salt, meta }: Manifest): LineOwner {
   return { owner: /\.[1-9]\d?$/.test(name) ? `${salt}` : `${salt} ${key}`, key };
 }
 
-/** Reads one manifest for each incarnation. Never throws for a line that cannot be read, because it may be of no concern. */
+/** Reads one manifest for each incarnation. A line that can never be read may be of no concern. Errors: MK_ARCHIVE_UNAVAILABLE for a passing failure. */
 export async function withOwners(store: ObjectStore, lines: readonly ArchiveLine[]): Promise<OwnedLine[]> {
   const owned: OwnedLine[] = [];
   for (const line of lines) {
@@ -65,16 +69,22 @@ export function lastLineOf(part: KnownPart, lines: readonly OwnedLine[]): OwnedL
 
 /** `lines` are those of one incarnation. */
 async function readOwner(store: ObjectStore, lines: readonly ArchiveLine[]): Promise<LineOwner> {
-  let owner: string | undefined;
+  let found: LineOwner = { owner: undefined };
   for (const { folder, incarnation } of lines.toReversed()) {
-    const chunks = await store.list(folder, "part-").catch(unlessUnreadable);
-    if (chunks === undefined || chunks.length > 0) owner = `unknown ${incarnation}`;
+    const noteFailure = (error: unknown): undefined => {
+      if (!(error instanceof MaceKenError)) throw error;
+      const { name, code } = (error.cause ?? {}) as NodeJS.ErrnoException;
+      if (name === "InvalidObjectState") found = { owner: undefined, isCold: true };
+      else if (error.code === "MK_ARCHIVE_UNAVAILABLE" && !lastingFailures.test(`${name} ${code}`)) throw error;
+    };
+    const chunks = await store.list(folder, "part-").catch(noteFailure);
+    if (chunks?.length !== 0 && !found.isCold) found = { owner: `unknown ${incarnation}` };
     for (const chunk of chunks?.filter(isFirstChunk).reverse() ?? []) {
-      const manifest = await manifestIn(store, folder, chunk).catch(unlessUnreadable);
+      const manifest = await manifestIn(store, folder, chunk).catch(noteFailure);
       if (manifest) return ownerIn(manifest);
     }
   }
-  return { owner };
+  return found;
 }
 
 /** The manifest has its own checksum, so the rest of the chunk is not read. */
@@ -82,8 +92,4 @@ async function manifestIn(store: ObjectStore, folder: string, { name }: StoredOb
   const bytes = (await store.get(folder, name, maxManifestBytes)) ?? new Uint8Array(0);
   return decodeManifest(new NodeDisk(), bytes.subarray(0, manifestLength(bytes.subarray(0, maxManifestBytes))))
     .manifest;
-}
-
-function unlessUnreadable(error: unknown): undefined {
-  if (!(error instanceof MaceKenError)) throw error;
 }

@@ -1,5 +1,5 @@
-/** A view of an archive without the snapshots and pieces of the log that were found damaged, for a restore that skips damage. */
-import { MaceKenError } from "../base/error.ts";
+/** A view of an archive without the snapshots and pieces of the log that were found damaged by a restore. */
+import type { MaceKenError } from "../base/error.ts";
 import { snapshotPrefix, turnOfChunk } from "./archive-names.ts";
 import { type ObjectStore, storeWith } from "./object-store.ts";
 
@@ -22,10 +22,10 @@ export class ReadableObjects {
   }
 
   /** Leaves out the object that the error names, or the snapshot to which it belongs. Returns false if that changes nothing. */
-  leaveOut(error: unknown): boolean {
-    if (!(error instanceof MaceKenError) || error.code !== "MK_ARCHIVE_DAMAGED") return false;
+  leaveOut(error: MaceKenError, alsoLog: boolean): boolean {
+    if (error.code !== "MK_ARCHIVE_DAMAGED") return false;
     const [folder, name] = (error.details as { readonly object?: string } | undefined)?.object?.split("/") ?? [];
-    if (name === undefined) return false;
+    if (name === undefined || !(alsoLog || /^(?:snapshot|part)-/.test(name))) return false;
     const start = `${folder}/${name.startsWith("part-") ? snapshotPrefix(turnOfChunk({ name, bytes: 0 })) : name}`;
     if (this.#damaged.has(start)) return false;
     this.#damaged.set(start, error);

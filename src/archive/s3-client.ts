@@ -4,35 +4,19 @@
  */
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
-import { createRequire } from "node:module";
 import { pipeline, type Readable, Transform } from "node:stream";
 import { pathToFileURL } from "node:url";
 import type { S3Client, S3ClientConfig } from "@aws-sdk/client-s3";
 import { MaceKenError } from "../base/error.ts";
 import { clearTimeout, delay, setTimeout, wallMs } from "../base/timers-node.ts";
 import { parseRetryAfterMs } from "../codec/retry-after.ts";
+import { pathOfPackage } from "../system/packages.ts";
 
 export type S3 = typeof import("@aws-sdk/client-s3");
 
 export interface LoadedS3 {
   readonly s3: S3;
   readonly client: S3Client;
-}
-
-/** Errors: MK_PACKAGE_MISSING. */
-export function pathOfS3Client(): string {
-  return pathOfPackage("@aws-sdk/client-s3", "an archive in S3");
-}
-
-function pathOfPackage(name: string, user: string): string {
-  try {
-    return createRequire(import.meta.url).resolve(name);
-  } catch (error) {
-    throw new MaceKenError("MK_PACKAGE_MISSING", `${user} needs the package ${name}`, {
-      remedy: `npm install ${name}`,
-      cause: error,
-    });
-  }
 }
 
 export interface ArchiveProxy {
@@ -49,13 +33,14 @@ export interface ArchiveProxy {
 export function proxyOfEnvironment(): ArchiveProxy | undefined {
   const given = process.env["MACEKEN_ARCHIVE_PROXY"];
   if (!given) return undefined;
-  if (!/^(?:https?|socks5h?):\/\/[^/]/i.test(given) || !URL.canParse(given))
+  if (!/^(?:https?|socks5h?):\/\/[^/]/i.test(given) || !URL.canParse(given) || /%(?![\da-f]{2})/i.test(given))
     throw new MaceKenError("MK_USAGE", "MACEKEN_ARCHIVE_PROXY is not the URL of a proxy", {
-      remedy: "Write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT. The scheme may also be https or socks5.",
+      remedy:
+        "Write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT. The scheme may also be https, socks5h or socks5. In the login, write % as %25, # as %23, / as %2F and ? as %3F.",
     });
   const url = new URL(given);
   const isSocks = url.protocol.startsWith("socks");
-  return { url, pathOfAgent: isSocks ? pathOfPackage("proxy-agent", "a SOCKS proxy") : undefined };
+  return { url, pathOfAgent: isSocks ? pathOfPackage("socks-proxy-agent", "a SOCKS proxy") : undefined };
 }
 
 async function agentsFor({ url, pathOfAgent }: ArchiveProxy): Promise<{ httpAgent: HttpAgent; httpsAgent: HttpAgent }> {
@@ -63,8 +48,8 @@ async function agentsFor({ url, pathOfAgent }: ArchiveProxy): Promise<{ httpAgen
     const options = { proxyEnv: { HTTP_PROXY: url.href, HTTPS_PROXY: url.href }, keepAlive: true };
     return { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent(options) };
   }
-  const { ProxyAgent } = (await import(pathToFileURL(pathOfAgent).href)) as typeof import("proxy-agent");
-  const agent = new ProxyAgent({ getProxyForUrl: () => url.href, keepAlive: true });
+  const { SocksProxyAgent } = (await import(pathToFileURL(pathOfAgent).href)) as typeof import("socks-proxy-agent");
+  const agent = new SocksProxyAgent(url, { keepAlive: true });
   return { httpAgent: agent, httpsAgent: agent };
 }
 
@@ -79,6 +64,7 @@ export async function loadS3(path: string, isDirectoryBucket: boolean, proxy?: A
     // Most other stores have no regions, but a signature needs one.
     return AWS_DEFAULT_REGION || "us-east-1";
   });
+  const viaProxy = proxy && { requestHandler: await agentsFor(proxy) };
   const options: S3ClientConfig = {
     region,
     followRegionRedirects: true,
@@ -87,7 +73,8 @@ export async function loadS3(path: string, isDirectoryBucket: boolean, proxy?: A
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
     // For an upload with "Expect: 100-continue", the SDK may use an agent of its own, which would bypass the proxy.
-    ...(proxy && { requestHandler: await agentsFor(proxy), expectContinueHeader: false }),
+    // `clientConfig` is for the clients that fetch credentials, such as that of SSO.
+    ...(viaProxy && { ...viaProxy, expectContinueHeader: false, clientConfig: viaProxy }),
   };
   return { s3, client: new s3.S3Client(options) };
 }

@@ -4,15 +4,9 @@
 import { createHash, getFips } from "node:crypto";
 import type { ListObjectsV2CommandInput, ListObjectsV2CommandOutput, S3ServiceException } from "@aws-sdk/client-s3";
 import { nameAndMessageOf } from "../base/error.ts";
+import { pathOfPackage } from "../system/packages.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
-import {
-  BoundedRequest,
-  type LoadedS3,
-  loadS3,
-  pathOfS3Client,
-  proxyOfEnvironment,
-  defaultTimeoutsMs,
-} from "./s3-client.ts";
+import { BoundedRequest, type LoadedS3, loadS3, proxyOfEnvironment, defaultTimeoutsMs } from "./s3-client.ts";
 
 /** With 1,000 objects per page, this is enough for thirty years of a busy node. */
 const maxPages = 100_000;
@@ -25,7 +19,7 @@ export class S3Store implements ObjectStore {
   /** A directory bucket (S3 Express) lists only whole folders, in no particular order, and does not support MD5. */
   readonly #isDirectoryBucket: boolean;
   readonly #timeoutsMs: readonly number[];
-  readonly #path = pathOfS3Client();
+  readonly #path = pathOfPackage("@aws-sdk/client-s3", "an archive in S3");
   readonly #proxy = proxyOfEnvironment();
   #loaded: Promise<LoadedS3> | undefined;
 

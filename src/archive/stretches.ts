@@ -150,6 +150,10 @@ export function wholeNodeOf(name: string, names: readonly string[]): string {
 /** The moment to restore: a turn, a time, or undefined for the last turn. */
 export type Wanted = { readonly turn: number } | { readonly ms: number } | undefined;
 
+export function isAtOrBefore({ turn, ms }: Moment, wanted: Wanted): boolean {
+  return wanted === undefined || ("turn" in wanted ? turn <= wanted.turn : ms <= wanted.ms);
+}
+
 /**
  * Returns the stretch that has the wanted state. If several have that turn, the last one counts, because a restore
  * abandoned the others. `stranded` are turns of the same node. Errors: MK_USAGE, and MK_ARCHIVE_DAMAGED if the state is

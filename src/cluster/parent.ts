@@ -5,6 +5,7 @@
  */
 import type { HttpAddresses, HttpPort } from "../node/server/node-http.ts";
 import { isLoopback } from "../base/loopback.ts";
+import { listenAsParent, notedParent } from "../log/disk/parent-file-node.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { DirectoryParent } from "./directory/directory-parent.ts";
@@ -58,6 +59,8 @@ class Parent {
   #isHeld: boolean;
   /** What the first process of a node in one piece has reported. Later processes take the same ports. */
   #whole: ReadyPart | undefined;
+  /** The name by which the data directory refers to this process. */
+  #name: string | undefined;
   #directory: DirectoryParent | undefined;
   #placed: Promise<Placing> | undefined;
 
@@ -98,6 +101,8 @@ class Parent {
       count,
       addresses: this.#ports.addresses,
       childOptions: () => this.#childOptions(),
+      parentName: () => this.#name,
+      isReplaced: () => this.#whole !== undefined && (notedParent(this.#runOptions.data!) ?? this.#name) !== this.#name,
       blames,
       onNote,
       returned: (port, handle) => this.#ports.accept(port, handle),
@@ -116,6 +121,7 @@ class Parent {
 
   async #runHere(): Promise<void> {
     const processes = this.#processes;
+    this.#name = await listenAsParent();
     await (processes.count === 1 ? this.#startWhole() : this.#startParts());
     this.#ready();
     if (this.#runOptions.drainFrames !== true) return;

@@ -156,6 +156,19 @@ export class OwnerWatch {
     return { ...seen, hasStirred, free, isCareful: true };
   }
 
+  /** Waits for a living owner until `untilMs`. Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, MK_LOG_ROLLED_BACK. */
+  async untilFree(session: DatabaseSession, untilMs: number): Promise<OwnerSeen> {
+    const { ports } = this.#url;
+    // The last writes of a killed owner may still arrive, so only later changes show that an owner is alive.
+    const aliveAfterMs = Math.max(untilMs, ports.nowMs() + leaseMs / 2);
+    for (; ; await ports.delay(pollMs)) {
+      const seen = await this.poll(session);
+      if (seen.free !== undefined) return seen;
+      if (!seen.isCareful && ports.nowMs() > untilMs) throw oneCopy(this.#url);
+      if (seen.hasStirred && ports.nowMs() > aliveAfterMs) throw inUse(this.#node, this.#url, seen.owner, stopFirst);
+    }
+  }
+
   /**
    * Restarts the wait for the lease. Call this after an outage of the database, during which the owner could not write
    * either.
@@ -192,17 +205,20 @@ export async function claimLog(
   untilMs: number,
   acceptsLoss = false,
 ): Promise<Claimed> {
-  const { ports } = url;
   const watch = new OwnerWatch(url, node, acceptsLoss);
-  // The last writes of a killed owner may still arrive, so only later changes show that an owner is alive.
-  const aliveAfterMs = Math.max(untilMs, ports.nowMs() + leaseMs / 2);
   for (;;) {
-    const seen = await watch.poll(session);
-    const claimed = seen.free === undefined ? undefined : await watch.claim(session, seen);
+    const claimed = await watch.claim(session, await watch.untilFree(session, untilMs));
     if (claimed !== undefined) return claimed;
-    if (!seen.isCareful && ports.nowMs() > untilMs) throw oneCopy(url);
-    if (seen.hasStirred && ports.nowMs() > aliveAfterMs) throw inUse(node, url, seen.owner, stopFirst);
-    if (seen.free === undefined) await ports.delay(pollMs);
+  }
+}
+
+/** Returns the node's row, or undefined if it or the tables do not exist yet. */
+export async function rowOfLog(session: DatabaseSession, node: string): Promise<Row | undefined> {
+  try {
+    return (await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node], queryTimeoutMs)).rows[0];
+  } catch (error) {
+    if (errorStateOf(error) === "42P01") return undefined;
+    throw error;
   }
 }
 
@@ -251,7 +267,7 @@ export function nameOfProcess(owner: string): string {
 const becomeStandby =
   "Stop that process, or start this one without --wait: it is then a standby, and takes over when the other has ended.";
 /** The remedy for a command that needs the log for itself. */
-export const stopFirst = "Stop the node on all machines, standbys first, and repeat the command.";
+const stopFirst = "Stop the node on all machines, standbys first, and repeat the command.";
 
 export function inUse(node: string, { shown }: LogUrl, owner: string, remedy: string = becomeStandby): MaceKenError {
   return new MaceKenError(

@@ -6,19 +6,20 @@
  * The thread also receives notifications for this process, and writes the *crash note*: a record of what the process is
  * running, from which the next process can identify a poison message (kernel/contract/crash-note.ts).
  */
+import { MaceKenError } from "../base/error.ts";
 import { type Claimed, noteSetBack } from "./claim.ts";
 import type { BothClocks } from "./both-clocks.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseThread } from "./ports.ts";
-import { DatabaseSession } from "./session.ts";
-import { findProcess, poolerRounds, setUp } from "./settings.ts";
+import { checkAgain, DatabaseSession } from "./session.ts";
+import { setUp } from "./settings.ts";
 import { isCareful } from "./tables.ts";
 import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 import type { FileIds } from "./commit-plan.ts";
 
 /** The thread's code is a string, so that it also works in a bundled program. */
 const program = `
-const { parentPort, workerData: { path, server, findProcess, poolerRounds, setUpBeats, setUpNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
+const { parentPort, workerData: { path, server, forHeartbeats, forNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
 const { Client } = require(path);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const read = () => ({ steadyMs: Number(process.hrtime.bigint()) / 1e6, wallMs: Date.now() });
@@ -30,33 +31,35 @@ const parse = (text) => {
 };
 let begin;
 const claimed = new Promise((resolve) => (begin = resolve));
-const newClient = (connectionString, application_name) =>
-  new Client({ connectionString, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name, keepAlive: true });
-// The main thread has checked the server. After a failure, this repeats the check of session.ts for a pooler that shares sessions.
-let isChecked = true;
-async function connect(client, connectionString, setUp) {
-  await client.connect();
-  const pidOf = async (asker) => (await asker.query(findProcess)).at(-1).rows[0].pid;
-  const own = isChecked || client.processID === undefined ? client.processID : await pidOf(client);
-  if (own !== client.processID) {
-    const other = newClient(connectionString, "maceken").on("error", () => {});
-    try {
-      await other.connect();
-      for (let round = 0; round < poolerRounds; round++) {
-        const asker = Math.random() < 0.5 ? client : other;
-        if (((await pidOf(asker)) === own) !== (asker === client)) throw new Error("a pooler shares connections between transactions");
-      }
-    } finally {
-      other.end().catch(() => {});
-    }
+let primary = server;
+// The server that the main thread has checked for a pooler that shares sessions (session.ts) since the last failure.
+let checked = server;
+let refusal;
+function link(url, { application_name, forSession, forTransaction }) {
+  const client = new Client({ connectionString: url, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name, keepAlive: true });
+  client.on("error", () => (checked = undefined));
+  const connected = client.connect();
+  let settings;
+  // Resolves with whether the session has its settings.
+  async function setUp() {
+    await connected;
+    if (checked === url) settings ??= client.query(forSession);
+    if (settings !== undefined) return settings.then(() => true);
+    if (refusal !== undefined) throw new Error(refusal);
+    parentPort.postMessage("unchecked");
+    return false;
   }
-  isChecked = true;
-  await client.query(setUp);
+  // The check may take longer than the lease. Meanwhile each statement is a transaction that brings its own settings.
+  async function run(name, text, values) {
+    if (await setUp()) return client.query({ name, text, values });
+    const filled = text.replace(/\\$(\\d)/g, (_, number) => client.escapeLiteral(String(values[number - 1])));
+    return [await client.query(forTransaction + ";\\n" + filled)].flat().at(-1);
+  }
+  return { client, setUp, run };
 }
-async function beats(connectionString) {
-  const client = newClient(connectionString, "maceken beat");
+async function beats() {
+  const { client, setUp, run } = link(primary, forHeartbeats);
   let isWarned = false;
-  client.on("error", () => {});
   client.on("notice", ({ code }) => (isWarned ||= String(code).startsWith("01")));
   client.on("notification", ({ payload }) => {
     const { to, by, at, placed, commandFor } = parse(payload) || {};
@@ -65,47 +68,32 @@ async function beats(connectionString) {
     if (to === owner && typeof by === "string") parentPort.postMessage({ asked: by, at });
   });
   try {
-    await connect(client, connectionString, setUpBeats);
-    await client.query("LISTEN maceken");
-    parentPort.postMessage("connected");
-    const epoch = await claimed;
-    for (;;) {
+    for (let listens = false; ; await sleep(everyMs)) {
+      if (!listens && (listens = await setUp())) parentPort.postMessage("connected");
+      const epoch = await (listens ? claimed : Promise.race([claimed, sleep(everyMs)]));
+      if (epoch === undefined) continue;
       const sent = read();
       isWarned = false;
-      const { rows: [row] } = await client.query({ name: "maceken_beat", text: beat, values: [node, owner] });
-      if (row === undefined) return (await client.query(noteSetBack, [node, epoch])).rowCount > 0 ? "set back" : "taken over";
+      const { rows: [row] } = await run("maceken_beat", beat, [node, owner]);
+      if (row === undefined) return (await run(undefined, noteSetBack, [node, epoch])).rowCount > 0 ? "set back" : "taken over";
       if (row.is_careful === true && !isWarned) parentPort.postMessage(sent);
-      await sleep(everyMs);
     }
   } finally {
     client.end().catch(() => {});
   }
 }
-let primary = server;
 // The crash note has its own connection, whose commits wait for no disk.
 let notes;
-async function connectNotes() {
-  const client = newClient(primary, "maceken running");
-  client.on("error", () => {
-    notes = undefined;
-    isChecked = false;
-  });
-  try {
-    await connect(client, primary, setUpNotes);
-    return client;
-  } catch (error) {
-    client.end().catch(() => {});
-    throw error;
-  }
-}
 async function keep({ running, isKept }) {
   try {
-    notes ??= connectNotes();
-    await (await notes).query({ name: "maceken_running", text: keepRunning, values: [node, owner, running] });
+    if (notes === undefined) {
+      notes = link(primary, forNotes);
+      notes.client.on("error", () => (notes = undefined));
+    }
+    await notes.run("maceken_running", keepRunning, [node, owner, running]);
   } catch {
-    notes?.then((client) => client.end()).catch(() => {});
-    notes = undefined;
-    isChecked = false;
+    notes?.client.end().catch(() => {});
+    notes = checked = undefined;
   }
   if (isKept === undefined) return;
   Atomics.store(isKept, 0, 1);
@@ -113,15 +101,16 @@ async function keep({ running, isKept }) {
 }
 parentPort.on("message", (message) => {
   if (typeof message === "number") begin(message);
-  else if (typeof message === "string") primary = message;
+  else if (typeof message === "string") [primary, checked, refusal] = [message, message, undefined];
+  else if ("refusal" in message) refusal = message.refusal;
   else void keep(message);
 });
 (async () => {
   for (;;) {
     try {
-      return parentPort.postMessage(await beats(primary));
+      return parentPort.postMessage(await beats());
     } catch (error) {
-      isChecked = false;
+      checked = undefined;
       parentPort.postMessage({ trouble: error.message || error.code || "the connection was lost" });
     }
     await sleep(everyMs / 4);
@@ -181,6 +170,7 @@ type ThreadMessage =
   | { readonly asked: string; readonly at: unknown }
   | { readonly placed: string }
   | "connected"
+  | "unchecked"
   | "commanded"
   | "taken over"
   | "set back";
@@ -206,13 +196,15 @@ export class HeartbeatThread {
     const data = { beat, noteSetBack, keepRunning, node, owner, everyMs: leaseMs / 5, mostMs: leaseMs * 2 };
     // Without a lock timeout, each statement that the thread gives up would occupy a connection for as long as the row
     // is locked.
-    const brief = `SET lock_timeout = ${data.mostMs}`;
-    const settings = {
-      setUpBeats: `${setUp("maceken beat")}; ${brief}`,
-      setUpNotes: `${setUp("maceken running")}; ${brief}; SET synchronous_commit = off`,
-    };
+    const settingsFor = (application_name: string, own: string, last = ""): object => ({
+      application_name,
+      forSession: `${setUp(application_name)}; SET lock_timeout = ${data.mostMs}; SET ${own}; ${last}`,
+      forTransaction: `${setUp(application_name, true)}; SET LOCAL lock_timeout = ${data.mostMs}; SET LOCAL ${own}`,
+    });
+    const forHeartbeats = settingsFor("maceken beat", "synchronous_commit = on", "LISTEN maceken");
+    const forNotes = settingsFor("maceken running", "synchronous_commit = off");
     const onFailed = (why: string): void => this.#died(new Error(`the heartbeat thread cannot run: ${why}`));
-    this.#thread = url.ports.thread(program, { ...data, ...settings, findProcess, poolerRounds, server }, onFailed);
+    this.#thread = url.ports.thread(program, { ...data, forHeartbeats, forNotes, server }, onFailed);
     this.#thread.on("message", (message) => this.#onMessage(message as ThreadMessage));
   }
 
@@ -263,6 +255,9 @@ export class HeartbeatThread {
       this.isConnected = true;
       if (this.#epoch !== undefined) this.#thread.postMessage(this.#epoch);
       this.#events?.placed?.(undefined);
+    } else if (message === "unchecked") {
+      if (this.#epoch !== undefined) this.#thread.postMessage(this.#epoch);
+      this.#findPrimary();
     } else if (message === "commanded") this.#events?.commanded?.();
     else if (typeof message === "string") this.#events?.shutOut(message);
     else if ("trouble" in message) {
@@ -278,16 +273,19 @@ export class HeartbeatThread {
     this.isStopped = true;
   }
 
-  /** Finds the primary. The thread does not do this itself, because both threads must agree on the server. */
+  /** Finds the primary, and checks it again. The thread does not do this itself, because both threads must agree on the server. */
   #findPrimary(): void {
     if (this.#isPolling) return;
     this.#isPolling = true;
+    checkAgain(this.#server);
     DatabaseSession.open(this.#url, "maceken")
       .then((session) => {
         session.close();
         if (!this.isStopped) this.#usePrimary(session.server);
       })
-      .catch(() => {})
+      .catch((error: unknown) => {
+        if (error instanceof MaceKenError && !this.isStopped) this.#thread.postMessage({ refusal: error.message });
+      })
       .finally(() => (this.#isPolling = false));
   }
 }

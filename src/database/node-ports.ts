@@ -4,8 +4,8 @@ import { performance } from "node:perf_hooks";
 import type * as Pg from "pg";
 import { clearTimeout, delay, setTimeout, sharedClockNs, wallMs } from "../base/timers-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
+import { pathOfPackage } from "../system/packages.ts";
 import { endThread, startThread } from "../system/threads.ts";
-import { pathOfPg } from "./path-of-pg.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
 import { clearWorkingDirectory } from "./working-directory.ts";
 
@@ -13,6 +13,8 @@ interface Defaults {
   binary: boolean;
   readonly connectionParameters: { query_timeout: unknown };
 }
+
+const pathOfPg = (): string => pathOfPackage("pg", "a log in PostgreSQL");
 
 export const nodePorts: DatabasePorts = {
   nowMs: () => performance.now(),

@@ -11,7 +11,7 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { isSortedFile } from "../log/disk/file-names.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
-import { HeartbeatThread, RunningNote } from "./heartbeat-thread.ts";
+import { type HeartbeatEvents, HeartbeatThread, RunningNote } from "./heartbeat-thread.ts";
 import {
   acceptLoss,
   type Claimed,
@@ -92,6 +92,7 @@ interface OwnerState {
 
 export class OwnedLog implements Ownership {
   readonly found: FoundDatabase;
+  readonly listeners: Partial<Pick<HeartbeatEvents, "asked" | "placed" | "commanded">> = {};
   readonly #onNote: (note: Note) => void;
   #own: OwnerState | undefined;
   /** A heartbeat thread that was started before the claim. */
@@ -99,9 +100,6 @@ export class OwnedLog implements Ownership {
   /** The watch with which this process would claim the log again after `letGo`. */
   #watch: OwnerWatch | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
-  #whenAsked: ((by: string, at: unknown) => void) | undefined;
-  #whenPlaced: ((node: string | undefined) => void) | undefined;
-  #whenCommanded: (() => void) | undefined;
   #stopPolling = (): void => {};
   /** Why requests are refused, and the last cause that was noted. */
   #cause: SilenceCause | undefined;
@@ -180,9 +178,9 @@ export class OwnedLog implements Ownership {
       (events) =>
         heartbeats.begin(claimed, {
           ...events,
-          asked: (by, at) => this.#whenAsked?.(by, at),
-          placed: (peer) => this.#whenPlaced?.(peer),
-          commanded: () => this.#whenCommanded?.(),
+          asked: (by, at) => this.listeners.asked?.(by, at),
+          placed: (peer) => this.listeners.placed?.(peer),
+          commanded: () => this.listeners.commanded?.(),
         }),
       (why) => (why === "set back" ? rolledBack(node, url) : takenOver(found)),
       claimed.sentAt,
@@ -204,7 +202,7 @@ export class OwnedLog implements Ownership {
       throw error;
     }
     if (this.#whenLost !== undefined) this.whenLost(this.#whenLost);
-    this.#whenPlaced?.(undefined);
+    this.listeners.placed?.(undefined);
     // The check for warnings is postponed, because clients are waiting for the first turn.
     this.#cautionsDueMs = url.ports.nowMs() + sampleMs;
     this.#poll();
@@ -256,24 +254,6 @@ export class OwnedLog implements Ownership {
       callback(error);
       this.disk.abandon();
     });
-  }
-
-  /** Calls back when another process asks for the log, with its owner ID and the address that it has sent. */
-  whenAsked(callback: (by: string, at: unknown) => void): void {
-    this.#whenAsked = callback;
-  }
-
-  /**
-   * Calls back when a node has published its address. If no node is named, any address may have changed, including that
-   * of this node.
-   */
-  whenPlaced(callback: (node: string | undefined) => void): void {
-    this.#whenPlaced = callback;
-  }
-
-  /** Calls back when an operator's command may wait in the database. */
-  whenCommanded(callback: () => void): void {
-    this.#whenCommanded = callback;
   }
 
   /**

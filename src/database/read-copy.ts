@@ -6,10 +6,9 @@ import { MaceKenError } from "../base/error.ts";
 import type { LockOwner } from "../log/disk/data-directory.ts";
 import { makeTemporaryDirectory } from "../log/disk/temporary-directory-node.ts";
 import { lockOwner } from "../log/disk/directory-lock-node.ts";
-import { hostName, processOf, withSession } from "./claim.ts";
+import { hostName, processOf, rowOfLog, withSession } from "./claim.ts";
 import { layOut, type OnFetched } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
-import { errorStateOf } from "./failures.ts";
 import type { DatabaseSession } from "./session.ts";
 import { workingNames } from "./working-directory.ts";
 import { allWorkingDirectories, workingDirectoriesOf } from "./working-directory-of.ts";
@@ -53,14 +52,7 @@ async function copyUnless(
 ): Promise<ReadCopy> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
-    const row = await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node], queryTimeoutMs).then(
-      ({ rows }) => rows[0],
-      (error: unknown) => {
-        // There are no tables yet.
-        if (errorStateOf(error) === "42P01") return undefined;
-        throw error;
-      },
-    );
+    const row = await rowOfLog(session, node);
     if (row === undefined) throw new MaceKenError("MK_FILE_NOT_FOUND", `${url.shown} has no log of a node ${node}`);
     const own = await inUse(row["id"] as string, row["owner"] as string);
     if (own !== undefined) return { directory: own, remove() {} };

@@ -11,7 +11,7 @@ import { whyWaiting } from "./diagnosis.ts";
 import { errorStateOf, poolerRemedy, troubleOf } from "./failures.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
-import { findProcess, poolerRounds, setUp } from "./settings.ts";
+import { plainly, setUp } from "./settings.ts";
 
 const connectMs = 2_000;
 /** How long to wait for other servers once there is a primary. */
@@ -38,6 +38,18 @@ const fixedModes = /^(?:disable|require|verify-ca|verify-full|no-verify)$/;
  * failure, because its pooler may have been given another mode.
  */
 const notShared = new Set<string>();
+/**
+ * Asks which process of the server runs a connection's statements, and leaves no setting behind. The SET is there because
+ * some poolers give a client its own session once it has sent one.
+ */
+const findProcess = `BEGIN; SET statement_timeout = 0; ROLLBACK; ${plainly}; SELECT pg_backend_pid() AS pid`;
+/** How often `findProcess` is asked behind a pooler. One that shares sessions survives each round with a chance of 1/2 at most. */
+const poolerRounds = 40;
+
+/** Call this when another connection to the server has failed. */
+export function checkAgain(server: string): void {
+  notShared.delete(server);
+}
 
 export class DatabaseSession {
   /** The URL of the one server to which this connection leads. */

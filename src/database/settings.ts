@@ -64,7 +64,9 @@ const schemas = `SELECT relnamespace::regnamespace::text AS name FROM pg_class W
     AND (relowner ${isOurs} OR EXISTS (SELECT FROM aclexplode(relacl) WHERE grantee ${isOurs}))`;
 
 /** A default `role` lets several users share the tables. It is given up if it can neither use the tables nor make them. */
-const leaveRole = `SELECT set_config('role', 'none', false) WHERE current_user <> session_user AND NOT coalesce(
+const leaveRole = (
+  isLocal: boolean,
+): string => `SELECT set_config('role', 'none', ${isLocal}) WHERE current_user <> session_user AND NOT coalesce(
   has_table_privilege(to_regclass('maceken_nodes'), 'UPDATE'),
   has_schema_privilege(current_schema(), 'CREATE') AND NOT EXISTS (
     SELECT FROM pg_class WHERE relname = 'maceken_nodes' AND pg_get_userbyid(relowner) = session_user),
@@ -74,30 +76,22 @@ const leaveRole = `SELECT set_config('role', 'none', false) WHERE current_user <
 export const plainly = "SET LOCAL statement_timeout = 0; SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
 /**
- * Asks which process of the server runs a connection's statements, and leaves no setting behind. The SET is there because
- * some poolers give a client its own session once it has sent one.
- */
-export const findProcess = `BEGIN; SET statement_timeout = 0; ROLLBACK; ${plainly}; SELECT pg_backend_pid() AS pid`;
-
-/** How often `findProcess` is asked behind a pooler. One that shares sessions survives each round with a chance of 1/2 at most. */
-export const poolerRounds = 40;
-
-/**
  * Returns the statements that set a session up. The last returns one row, in which `schemas` is null unless several
- * schemas have the tables and none was chosen.
+ * schemas have the tables and none was chosen. With `isLocal`, the settings end with the transaction.
  */
-export function setUp(application: string): string {
+export function setUp(application: string, isLocal = false): string {
+  const set = isLocal ? "SET LOCAL" : "SET";
   return `${plainly};
 ${Object.entries(requiredSettings)
-  .map(([name, value]) => `SET ${name} = '${value}';`)
+  .map(([name, value]) => `${set} ${name} = '${value}';`)
   .join("\n")}
-SET application_name = '${application.replace(/[^ -~]|['\\]/g, "?")}';
-${leaveRole};
-SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('${wherePossible.join("', '")}')
+${set} application_name = '${application.replace(/[^ -~]|['\\]/g, "?")}';
+${leaveRole(isLocal)};
+SELECT set_config(name, '0', ${isLocal}) FROM pg_settings WHERE name IN ('${wherePossible.join("', '")}')
   AND (context = 'user' OR current_setting('is_superuser') = 'on');
 WITH path AS (SELECT source NOT IN ('client', 'session') AS is_default FROM pg_settings WHERE name = 'search_path'), found AS (${schemas})
 SELECT pg_is_in_recovery() AS is_replica, pg_backend_pid() AS pid, current_setting('application_name') AS application,
   (SELECT string_agg(name, ', ' ORDER BY name) FROM found HAVING count(*) > 1) AS schemas,
   set_config('search_path', coalesce((SELECT min(name) FROM found), quote_ident(nullif(current_schema(), 'pg_catalog')),
-    (SELECT 'public' FROM path WHERE is_default), ''), false)`;
+    (SELECT 'public' FROM path WHERE is_default), ''), ${isLocal})`;
 }

@@ -1,7 +1,6 @@
 /** Finds out for a dry run whether a log could be claimed now, without changing the database. */
-import { inUse, leaseMs, pollMs, oneCopy, OwnerWatch, stopFirst, withSession } from "./claim.ts";
+import { oneCopy, OwnerWatch, rowOfLog, withSession } from "./claim.ts";
 import { parseLogUrl } from "./log-url.ts";
-import { errorStateOf } from "./failures.ts";
 import { isCareful } from "./tables.ts";
 
 const queryTimeoutMs = 10_000;
@@ -15,21 +14,8 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
     // A claim is refused while the database would acknowledge a commit that is not on all required disks.
     const [server] = await ask(`SELECT ${isCareful(url.needsReplica)} AS is_careful`);
     if (server!["is_careful"] !== true) throw oneCopy(url);
-    const known = await ask("SELECT 1 FROM maceken_nodes WHERE node = $1", node).catch((error: unknown) => {
-      // There are no tables yet.
-      if (errorStateOf(error) === "42P01") return [];
-      throw error;
-    });
-    if (known.length === 0) return [];
-    const watch = new OwnerWatch(url, node, true);
-    // The last writes of a killed owner may still arrive, so only later changes of its row (`hasStirred`) show that it
-    // is alive.
-    const aliveAfterMs = url.ports.nowMs() + leaseMs / 2;
-    for (let seen = await watch.poll(session); seen.free === undefined; seen = await watch.poll(session)) {
-      if (!seen.isCareful) throw oneCopy(url);
-      if (seen.hasStirred && url.ports.nowMs() > aliveAfterMs) throw inUse(node, url, seen.owner, stopFirst);
-      await url.ports.delay(pollMs);
-    }
+    if ((await rowOfLog(session, node)) === undefined) return [];
+    await new OwnerWatch(url, node, true).untilFree(session, 0);
     return (await ask("SELECT name FROM maceken_files WHERE node = $1", node)).map(({ name }) => name as string);
   });
 }

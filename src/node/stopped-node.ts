@@ -10,6 +10,7 @@ import type { FoundDatabase, OwnedLog } from "../database/owned-log.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { StoppedKernel } from "../kernel/stopped-kernel.ts";
 import { backupError, readManifest } from "../log/disk/data-directory.ts";
+import { requireNoParent } from "../log/disk/directory-lock-node.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { SortedFiles } from "../log/sorted/sorted-files.ts";
@@ -140,6 +141,7 @@ export class StoppedNode {
 async function ownDirectory(path: string): Promise<OwnedLocation> {
   const manifest = readManifest(new NodeDisk(), path);
   if (manifest?.backup !== undefined) throw backupError(path, manifest);
+  await requireNoParent(path);
   const { directory, end } = writeAsOwner(path);
   const lock = new RenewableLock(directory);
   const release = (): Promise<void> => lock.release().finally(end);

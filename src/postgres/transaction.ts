@@ -123,7 +123,8 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
         () => true,
         () => false,
       );
-      if (!isUndone) giveBack(true);
+      // After a failover the connection may lead to a read-only server (25006), and each retry would get it again.
+      if (!isUndone || sqlStateOf(error) === "25006") giveBack(true);
       if (error instanceof Rejection || error instanceof MaceKenError) throw error;
       if (phase === "begin") throw outageOf(error);
       // The ROLLBACK may have been queued behind a COMMIT that exceeded the pool's timeout, so the outcome is unknown.

@@ -250,7 +250,7 @@ export interface System<A extends Apps> extends AsyncDisposable {
   ): Promise<System<Omit<A, N> & { readonly [K in N]: B }>>;
   /** Copies a node's data, as `maceken backup` does. */
   backup(node: keyof A & string): Backup;
-  /** Starts a node again with older data, as `maceken restore` does: to see what the others do when it has lost its last minutes. */
+  /** Starts a node again with older data, as `maceken restore --run-effects` does: to see what the others do when it has lost its last minutes. */
   restore(node: keyof A & string, backup: Backup): Promise<void>;
   /**
    * Ends the system. `await using` calls it; without that, call it in `afterEach`. Rejects if there are dead letters that the test does not know of, if a call

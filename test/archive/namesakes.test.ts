@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { linesIn } from "#maceken/archive/archive-names.js";
 import { withOwners } from "#maceken/archive/line-owners.js";
 import { DirectoryStore } from "#maceken/archive/directory-store.js";
+import { archiveUnavailable } from "#maceken/archive/object-store.js";
 import { superfluousObjects } from "#maceken/archive/retention.js";
 import { releases } from "../fixtures/releases.ts";
 import { Archived, day, expiredIn, problemsIn, sortedContent, sortedPath, stretchesIn } from "./archived-node.ts";
@@ -76,6 +77,30 @@ test("a node reports an earlier stranger before it writes, even after an outage,
   assert.deepEqual([(await store.folders()).length, objectsIn(store, folder)], [2, theirs]);
   assert.deepEqual(archived.namesakes, [folder, folder]);
 });
+
+for (const name of ["SlowDown", "InvalidObjectState"])
+  test(`a node does not take its own earlier line for a stranger's after ${name}, and removes it once it can read it`, async () => {
+    const archived = await new Archived(keep).start();
+    const { store } = archived;
+    await work(archived);
+    await archived.node.stop();
+    const [old] = await store.folders();
+    await archived.startRestored(undefined);
+    const get = store.get.bind(store);
+    let failures = name === "SlowDown" ? 1 : Infinity;
+    store.get = async (folder, object) => {
+      if (folder === old && failures-- > 0) throw archiveUnavailable("memory", Object.assign(new Error(), { name }));
+      return get(folder, object);
+    };
+    if (name === "SlowDown") await assert.rejects(work(archived), /SlowDown/);
+    await work(archived);
+    await work(archived, 2);
+    assert.match(`${archived.uncleaned}`, name === "SlowDown" ? /^null$/ : /storage class/);
+    failures = 0;
+    for (const days of [9, 9]) await work(archived, days);
+    await archived.node.stop();
+    assert.deepEqual([archived.namesakes, archived.uncleaned, objectsIn(store, old!)], [[], null, []]);
+  });
 
 test("a copy leaves the line of its original alone while that has young turns", async () => {
   const original = await new Archived().start();

@@ -4,10 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { createServer, request } from "node:http";
-import { type AddressInfo, connect, type Server, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { after, describe, test } from "node:test";
@@ -173,6 +174,57 @@ describe("MACEKEN_ARCHIVE_PROXY", () => {
       assert.equal(code, 0, stderr);
     });
 
+  test("speaks SOCKS, and leaves the store's name to the proxy with socks5h", async () => {
+    const asked = new Set<string>();
+    const socks = createTcpServer(async (socket) => {
+      await once(socket, "data");
+      socket.write(Uint8Array.of(5, 0));
+      const [request] = (await once(socket, "data")) as [Buffer];
+      asked.add(request[3] === 3 ? request.toString("latin1", 5, 5 + request[4]!) : request.subarray(4, 8).join("."));
+      socket.write(Uint8Array.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0));
+      forward(socket, s3Port);
+    });
+    const at = `127.0.0.1:${await listen(socks)}`;
+    for (const [scheme, host] of [
+      ["socks5", "127.0.0.1"],
+      ["socks5h", "localhost"],
+    ] as const) {
+      const env = { MACEKEN_ARCHIVE_PROXY: `${scheme}://${at}`, AWS_ENDPOINT_URL_S3: `http://${host}:${closedPort}` };
+      await assertArchives(runArchived(scheme, env), scheme);
+    }
+    assert.deepEqual([...asked], ["127.0.0.1", "localhost"]);
+  });
+
+  test("also carries the request for the credentials of a profile with SSO", async () => {
+    const startUrl = "https://sso.example";
+    mkdirSync(join(folder.path, ".aws/sso/cache"), { recursive: true });
+    const profile = { sso_start_url: startUrl, sso_region: "us-east-1", sso_account_id: "1", sso_role_name: "a" };
+    folder.write(
+      ".aws/config",
+      `[default]\n${Object.entries(profile)
+        .map((each) => each.join("="))
+        .join("\n")}\n`,
+    );
+    folder.write(
+      `.aws/sso/cache/${hash("sha1", startUrl)}.json`,
+      '{"accessToken":"a","expiresAt":"2999-01-01T00:00:00Z"}',
+    );
+    const paths: string[] = [];
+    const refusing = createServer(({ url }, response) => {
+      paths.push(new URL(url!).pathname);
+      response.writeHead(403).end();
+    });
+    await list({
+      MACEKEN_ARCHIVE_PROXY: `http://127.0.0.1:${await listen(refusing)}`,
+      HOME: folder.path,
+      AWS_CONFIG_FILE: join(folder.path, ".aws/config"),
+      AWS_PROFILE: "default",
+      AWS_ENDPOINT_URL_SSO: `http://127.0.0.1:${closedPort}`,
+      AWS_EC2_METADATA_DISABLED: "true",
+    });
+    assert.equal(paths[0], "/federation/credentials");
+  });
+
   test("is the only variable that does: a private certificate works without it, and HTTPS_PROXY is ignored", async () => {
     const closed = `http://127.0.0.1:${closedPort}`;
     const direct = { ...overTls, MACEKEN_ARCHIVE_PROXY: "", AWS_ENDPOINT_URL_S3: `https://127.0.0.1:${tlsPort}` };
@@ -183,6 +235,7 @@ describe("MACEKEN_ARCHIVE_PROXY", () => {
     for (const [change, expected] of [
       [{ NODE_EXTRA_CA_CERTS: "" }, `through the proxy ${proxyHost}: .*certificate`],
       [{ MACEKEN_ARCHIVE_PROXY: `http://ann:secret@${proxyHost}` }, `through the proxy ${proxyHost}: .*407`],
+      [{ MACEKEN_ARCHIVE_PROXY: `http://ann:100%secret@${proxyHost}` }, "write % as %25"],
       [{ MACEKEN_ARCHIVE_PROXY: "ann:secret@host" }, "^MK_USAGE: MACEKEN_ARCHIVE_PROXY is not"],
     ] as const) {
       const { code, stderr } = await list({ ...overTls, ...change });

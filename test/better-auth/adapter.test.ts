@@ -7,6 +7,7 @@ import { test, type TestContext } from "node:test";
 import { isUniqueViolation } from "@better-auth/core/db/internal";
 import { macekenAdapter } from "maceken/better-auth";
 import { startSystem } from "maceken/testing";
+import type { LoginBatch, LoginStep } from "#maceken/better-auth/steps/steps.js";
 import { product } from "./product.ts";
 import { idsOf, insert, insertUser, tables, where } from "./tables.ts";
 
@@ -154,6 +155,36 @@ test("expired sessions and tokens are deleted, also after a crash", async (t) =>
   system.crash("product");
   await system.advance("3 h");
   assert.deepEqual([await idsOf(db, "session"), await idsOf(db, "verification")], [["long"], ["long"]]);
+});
+
+test("expired API keys are found by their index, also those that were stored without it", async (t) => {
+  const { connect, system } = await start(t);
+  const steps: LoginStep[] = [];
+  const connectAs = (isOld: boolean) => () => ({
+    read: connect().read,
+    unchanged: connect().unchanged,
+    write(batch: LoginBatch) {
+      steps.push(...batch.steps);
+      const expiring = batch.schema.expiring.filter(({ model }) => !isOld || model !== "apikey");
+      return connect().write({ ...batch, schema: { ...batch.schema, expiring } });
+    },
+  });
+  const plugins = [
+    { id: "api-key", schema: { apikey: { fields: { expiresAt: { type: "date", required: false } } } } },
+  ] as const;
+  const [old, db] = [true, false].map((isOld) => macekenAdapter(connectAs(isOld) as never)({ plugins: [...plugins] }));
+  await insert(old!, "apikey", "for ever", { expiresAt: null });
+  await insert(old!, "apikey", "old", { expiresAt: inHours(-1) });
+  for (const [id, hours] of Object.entries({ expired: -1, valid: 9 }))
+    await insert(db!, "apikey", id, { expiresAt: inHours(hours) });
+  await system.advance("1 s");
+  const now = new Date();
+  const isExpired = [
+    { field: "expiresAt", operator: "lt", value: now },
+    { field: "expiresAt", operator: "ne", value: null },
+  ] as const;
+  assert.equal(await db!.deleteMany({ model: "apikey", where: [...isExpired] }), 2);
+  assert.deepEqual([steps.at(-1)!.expiresBefore, await idsOf(db!, "apikey")], [+now, ["for ever", "valid"]]);
 });
 
 test("a user's invitations and tokens go with the user, and those of similar addresses stay", async (t) => {

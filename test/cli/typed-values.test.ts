@@ -54,11 +54,12 @@ test("a flag with a unit, a list or a line end is the same as its plain form", (
     assert.throws(() => optionsOf(wrong), { code: "MK_USAGE" }, wrong);
 });
 
-test("a directory whose name ends in CR is still found", () => {
+test("a directory whose name ends in CR is refused, so that its node does not start empty", () => {
   const data = join(folder, "data\r");
   assert.deepEqual(cleanArguments([data]), [data.trimEnd()]);
   mkdirSync(data);
-  assert.deepEqual(cleanArguments([data, `--data=${data}`]), [data, `--data=${data}`]);
+  for (const word of [data, `--data=${data}`])
+    assert.throws(() => cleanArguments([word]), { code: "MK_USAGE", remedy: /mv \$'.*data\\r' '.*data'$/ });
 });
 
 test("the list of nodes is read in each encoding and with each line end", async () => {
@@ -69,7 +70,8 @@ test("the list of nodes is read in each encoding and with each line end", async 
     `\ufeff${text.replaceAll("\n", "\r\n")}`,
     text.replaceAll("\n", "\r"),
     Buffer.from(text, "latin1"),
-    ...[text, `\ufeff${text}`].flatMap((each) => [utf16(each), utf16(each).swap16()]),
+    utf16(`\ufeff${text}`),
+    utf16(`\ufeff${text}`).swap16(),
   ];
   for (const content of saved) {
     writeFileSync(file, content);
@@ -78,8 +80,10 @@ test("the list of nodes is read in each encoding and with each line end", async 
       { node: "bank", address: "http://localhost:2" },
     ]);
   }
-  writeFileSync(file, Buffer.from("shop zürich:1", "latin1"));
-  await assert.rejects(readDashboards(file), /line 1: the file is not saved as UTF-8/);
+  for (const content of [Buffer.from("shop zürich:1", "latin1"), utf16("shop localhost:1")]) {
+    writeFileSync(file, content);
+    await assert.rejects(readDashboards(file), /line 1: the file is not saved as UTF-8/);
+  }
 });
 
 test("a query may end with a semicolon, and its errors name only what was typed", () => {

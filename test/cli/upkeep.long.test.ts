@@ -7,6 +7,8 @@ import { existsSync, readdirSync, readFileSync, statSync, truncateSync, writeFil
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { freePorts } from "../lib/free-ports.ts";
+import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 
@@ -220,26 +222,25 @@ for (const [what, isRunning, ...more] of [
   });
 
 for (const parts of ["1", "2"])
-  test(`no effect runs after a restore with --pause-effects into ${parts} part(s), until it is resumed`, async () => {
+  test(`no effect runs after a restore into ${parts} part(s) until it is resumed, and the operator is told how`, async () => {
     const docs = await new Docs().up("data");
     await docs.fill();
     await docs.json("backup", "data", "backup");
     await docs.node.kill("SIGTERM");
-    assert.equal(
-      (
-        await docs.json(
-          "restore",
-          "backup",
-          "restored",
-          "--pause-effects",
-          ...(parts === "1" ? [] : ["--parts", parts]),
-        )
-      ).pausesEffects,
-      true,
-    );
+    const { stdout } = await docs.ask("restore", "backup", "restored", "--parts", parts);
+    assert.match(stdout, /All effects are paused.*: maceken effects resume restored --all$/m);
+    const pause = async (data: string) => /^paused effects +(.*)$/m.exec((await docs.ask("status", data)).stdout)?.[1];
+    assert.equal(await pause("restored"), "all, until `maceken effects resume DIR --all`");
+    const running = await docs.json("restore", "backup", "running", "--parts", parts, "--run-effects");
+    assert.deepEqual([running.pausesEffects, await pause("running")], [undefined, undefined]);
+    assert.equal((await docs.ask("restore", "backup", "both", "--run-effects", "--pause-effects")).code, 2);
     assert.match((await docs.ask("effects", "ls", "restored")).stdout, /paused until `effects resume`: every effect/);
     assert.equal((await docs.ask("effects", "resume", "restored", "mail")).code, 2);
-    await docs.up("restored", "--parts", parts);
+    const [admin] = await freePorts(1);
+    await docs.up("restored", "--parts", parts, "--admin", `${admin}`);
+    assert.match((await pause("restored"))!, /mail.*, until `maceken effects resume DIR --all`/);
+    const overview = await (await post(`http://127.0.0.1:${admin}/ask`, { command: "overview" })).text();
+    assert.match(overview, /Every effect is paused.*a restore.*maceken effects resume DIR --all/);
     for (const id of ids) await call(docs.url, `/docs/${id}/send`);
     await delay(300);
     const mails = join(docs.path, "mails");
@@ -247,6 +248,22 @@ for (const parts of ["1", "2"])
     await docs.json("effects", "resume", "restored", "mail");
     await until("all are sent", () => existsSync(mails) && readFileSync(mails, "utf8").length === ids.join("").length);
   });
+
+test("a move loses nothing, so it pauses no effect unless it is asked to", async () => {
+  const docs = await new Docs().up("data");
+  await docs.fill();
+  await docs.node.kill("SIGTERM");
+  for (const [paused, from, to, ...more] of [
+    [undefined, "data", "moved"],
+    [undefined, "moved", "halves", "--parts", "2"],
+    [[""], "halves", "quarters", "--parts", "4", "--pause-effects"],
+  ] as const) {
+    const { pausesEffects } = await docs.json("restore", from, to, "--retire", from, ...more);
+    assert.deepEqual([pausesEffects, (await docs.json("status", to)).pausedEffects], [paused && true, paused]);
+    await docs.up(to, ...more.slice(0, 2));
+    await docs.node.kill("SIGTERM");
+  }
+});
 
 test("a node whose lost keys have open calls can be restored into parts, and those parts again", async () => {
   const docs = await new Docs().up("data");

@@ -32,20 +32,16 @@ test("UTF-8 with and without a byte-order mark is the same module", () => {
   assert.equal(compiled("a.ts", Buffer.from(`\ufeff${text}`)), plain);
 });
 
-test("UTF-16 is refused as that, whichever way round and with a mark or without", () => {
-  const little = Buffer.from(text, "utf16le");
-  const big = Buffer.from(little).swap16();
-  for (const bytes of [
-    little,
-    big,
-    Buffer.concat([Buffer.from([0xff, 0xfe]), little]),
-    Buffer.concat([Buffer.from([0xfe, 0xff]), big]),
-  ])
-    for (const name of ["b.ts", "b.js", "b.mjs"])
-      assert.throws(() => compiled(name, bytes), {
-        code: "MK_COMPILE_FAILED",
-        message: /the file is saved as UTF-16$/,
-      });
+test("UTF-16 is refused, whichever way round and with a mark or without", () => {
+  for (const mark of ["", "\ufeff"]) {
+    const little = Buffer.from(mark + text, "utf16le");
+    for (const bytes of [little, Buffer.from(little).swap16()])
+      for (const name of ["b.ts", "b.js", "b.mjs"])
+        assert.throws(() => compiled(name, bytes), {
+          code: "MK_COMPILE_FAILED",
+          ...(mark && { remedy: /writes UTF-16/ }),
+        });
+  }
 });
 
 test("another encoding is refused with the line where characters are lost", () => {

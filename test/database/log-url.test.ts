@@ -1,11 +1,9 @@
 /** What --log refuses before it connects to anything, and how changes of files become a commit. Needs no server. */
 import assert from "node:assert/strict";
-import { copyFileSync, cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { planCommit } from "#maceken/database/commit-plan.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
+import { pathOfPackage } from "#maceken/system/packages.js";
 import { logTables } from "#maceken/database/tables.js";
 import { commandsTable } from "#maceken/node/operators/database-commands.js";
 import { discoveryTable } from "#maceken/node/discovery/database-discovery.js";
@@ -13,9 +11,7 @@ import { machineTables } from "#maceken/node/discovery/machines-table.js";
 import { viewsTable } from "#maceken/node/discovery/views-table.js";
 import { partsTable } from "#maceken/node/discovery/parts-table.js";
 import { startNode } from "maceken";
-import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
 
 test("a URL names one server or several, and messages show neither user nor password", () => {
@@ -64,24 +60,9 @@ test("a node has either a directory or a log in a database", async () => {
     await assert.rejects(startNode({ app: none, name: "a", ...options }), { code: "MK_USAGE" });
 });
 
-test("without the package pg, the error has the line to type", async () => {
-  const folder = scratchDirectory("without-pg");
-  mkdirSync(join(folder, "database"));
-  for (const room of ["database", "base"]) {
-    mkdirSync(join(folder, room), { recursive: true });
-    for (const name of readdirSync(join(repository, "dist", room)))
-      if (name.endsWith(".js")) copyFileSync(join(repository, "dist", room, name), join(folder, room, name));
-  }
-  const { pathOfPg } = (await import(
-    pathToFileURL(join(folder, "database/path-of-pg.js")).href
-  )) as typeof import("#maceken/database/path-of-pg.js");
-  assert.throws(pathOfPg, { code: "MK_PACKAGE_MISSING", remedy: "npm install pg" });
-  mkdirSync(join(folder, "old/node_modules/pg/lib"), { recursive: true });
-  for (const room of ["database", "base"]) cpSync(join(folder, room), join(folder, "old", room), { recursive: true });
-  writeFileSync(join(folder, "old/node_modules/pg/lib/index.js"), "");
-  writeFileSync(join(folder, "old/node_modules/pg/package.json"), '{"name":"pg","version":"8.0.2","main":"lib"}');
-  const old = await import(pathToFileURL(join(folder, "old/database/path-of-pg.js")).href);
-  assert.throws(old.pathOfPg, { code: "MK_PACKAGE_MISSING", message: /8\.0\.3 or later/ });
+test("the error for a missing package has the line to type", () => {
+  const expected = { code: "MK_PACKAGE_MISSING", remedy: "npm install absent" };
+  assert.throws(() => pathOfPackage("absent", "a log in PostgreSQL"), expected);
 });
 
 test("the page about missing tables has the statements", () => {

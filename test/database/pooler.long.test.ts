@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, existsSync, writeFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { delimiter, join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -145,10 +146,46 @@ describe("PgBouncer under load", { skip: !isHere && "PostgreSQL or PgBouncer is 
     await restart(inTurn);
     await until(
       "the heartbeats have tried again",
-      () => /a pooler shares/.test(node.stderr),
+      () => refusal.test(node.stderr),
       () => node.stderr,
     );
     await assertUnchanged();
+    await node.kill("SIGKILL");
+  });
+
+  test("a node that is 100 ms from a pooler keeps its lease while it checks the pooler again", async (t) => {
+    const { log } = await startPooler(t, ["pool_mode = session", "default_pool_size = 50"], 0);
+    let oneWayMs = 0;
+    const network = createServer({ noDelay: true }, (near) => {
+      const far = connect({ port: Number(new URL(log).port), host: "127.0.0.1", noDelay: true });
+      for (const [from, to] of [
+        [near, far],
+        [far, near],
+      ] as const) {
+        from.on("data", (bytes) => setTimeout(() => to.write(bytes), oneWayMs)).on("error", () => {});
+        from.on("close", () => setTimeout(() => to.destroy(), oneWayMs));
+      }
+    });
+    await once(network.listen(0, "127.0.0.1").unref(), "listening");
+    const distant = log.replace(/:\d+\//, `:${(network.address() as AddressInfo).port}/`);
+    const node = run("distant", distant);
+    const url = await node.url();
+    const standby = run("distant", `${server.url}?copies=1`);
+    await standby.until(/this process is a standby/, "stderr");
+    oneWayMs = 50;
+    const ofBeats = "FROM pg_stat_activity WHERE application_name = 'maceken beat' AND query LIKE 'UPDATE%'";
+    for (const ended of [ofBeats, "FROM pg_stat_activity WHERE application_name LIKE 'maceken%'"]) {
+      const pids = await server.run(`SELECT pid, pg_terminate_backend(pid) ${ended}`);
+      assert.ok(pids.length > 0);
+      await until(
+        "the heartbeats have a checked session again",
+        async () => (await server.run(`SELECT ${ofBeats} AND pid NOT IN (${pids.map(({ pid }) => pid)})`)).length > 0,
+        () => node.stderr,
+      );
+      assert.equal((await call(url, "/ledger/add", "a")).status, 200);
+    }
+    await standby.kill("SIGTERM");
+    assert.equal((await node.kill("SIGTERM")).code, 0, node.stderr);
   });
 
   for (const mode of ["session", "transaction"])

@@ -67,6 +67,9 @@ export function testRestored(servers: () => PostgresPair): void {
     const renewed = await folder.run("restore", "--log", log);
     assert.equal(renewed.code, 0, renewed.stderr);
     assert.match(renewed.stdout, /\binner, (?:\w+, )*main\b/);
+    assert.match(renewed.stdout, /All effects are paused.*maceken effects resume NAME --log URL --all/);
+    for (const name of ["inner", "main"])
+      assert.match((await folder.run("status", name, "--log", log)).stdout, /^paused effects +all, /m);
     [b, a] = (await startBoth()) as [MaceNode<Desks>, MaceNode<Desks>];
     await tell("3");
     await until("all peers begin anew", async () => (await has(b, "1", "3")) && (await has(elsewhere, "1", "2", "3")));

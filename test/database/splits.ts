@@ -42,7 +42,11 @@ export function testSplits(servers: () => PostgresPair): void {
     mkdirSync(TMPDIR, { recursive: true });
     const log = `postgres://postgres@${hosts.join(",")}/postgres`;
     const http = `${machine.clients.there}:${port}`;
-    return folder.start(["run", "ledger.ts", "--name", name, "--log", log, "--http", http], { TMPDIR }, machine.prefix);
+    return folder.start(
+      ["run", "ledger.ts", "--name", name, "--log", log, "--http", http, "--public"],
+      { TMPDIR },
+      machine.prefix,
+    );
   };
 
   for (const [what, { database, clients, moves }] of Object.entries(splits))

@@ -92,3 +92,22 @@ for (const [name, shapeOf] of Object.entries(shapes))
       await node.process.kill("SIGKILL");
     });
   });
+
+for (const [name, blockMs] of [
+  ["--parts", 13_000],
+  ["--log --parts", 7_000],
+] as const)
+  test(`with ${name}, a part that is busy keeps its grace`, {
+    skip: name.includes("--log") && !hasPostgres,
+  }, async () => {
+    const node = new JobNode(await shapes[name]());
+    await node.start();
+    const old = node.process;
+    const deployed = node.start("--hold", ...(name === "--parts" ? ["--take-over"] : []));
+    await until("the deployment is held", () => node.stderr.includes("is held back"));
+    await node.beginAfterLongTurn(blockMs, 3_000);
+    node.newest.child.kill("SIGUSR2");
+    await deployed;
+    await node.requireOneTryEach();
+    await Promise.all([old, node.process].map((each) => each.kill("SIGTERM")));
+  });

@@ -26,10 +26,15 @@ const effects = {
   }, { concurrency: 100 }),
 };
 export class Job extends Service {
-  static messages = { begin: { creates: true }, isDone: { readOnly: true } };
+  static messages = { begin: { creates: true }, block: { creates: true }, isDone: { readOnly: true } };
   done = false;
   constructor(id) { super(); this.id = id; }
   begin(name, ms) { void this.run(name, ms); }
+  block(blockMs, name, ms) {
+    appendFileSync("blocks", "");
+    for (const end = performance.now() + blockMs; performance.now() < end; );
+    this.begin(name, ms);
+  }
   isDone() { return this.done; }
   async run(name, ms) {
     if (name === "steps") for await (const step of this.turn.outside("steps", this.id, ms));
@@ -42,6 +47,7 @@ export default app({ version: ${version} }).keyed("jobs/:id", Job).outside(effec
 
 interface Job {
   begin(name: string, ms: number): void;
+  block(blockMs: number, name: string, ms: number): void;
   isDone(): boolean;
 }
 
@@ -89,6 +95,15 @@ export class JobNode {
     const id = this.#jobs++;
     await this.#job(id).begin(name, ms);
     return id;
+  }
+
+  /** Resolves when a turn of `blockMs` has begun, at whose end a job begins. */
+  async beginAfterLongTurn(blockMs: number, ms: number): Promise<void> {
+    // Its answer may be lost with the old process, but `requireOneTryEach` shows that the job has run.
+    void this.#job(this.#jobs++)
+      .block(blockMs, "plain", ms)
+      .catch(() => {});
+    await until("the turn has begun", () => existsSync(join(this.folder.path, "blocks")));
   }
 
   isDone(id: number): Promise<boolean> {

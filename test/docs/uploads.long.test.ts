@@ -179,7 +179,14 @@ describe("uploads", { skip: weed === undefined && "neither SeaweedFS nor microma
     await node.command("backup", join(root, "data"), join(root, "backup"));
     const newer = await store(path, "later");
     await node.kill("SIGKILL");
-    await node.command("restore", join(root, "backup"), join(root, "data"), "--keep-old", join(root, "old"));
+    await node.command(
+      "restore",
+      join(root, "backup"),
+      join(root, "data"),
+      "--keep-old",
+      join(root, "old"),
+      "--run-effects",
+    );
     await startNode();
     // This removal is due after the one that the restore has taken back.
     const marker = await store("restored/attachments/b", "marker");

@@ -107,7 +107,7 @@ test("a stopped node shows `last`, a dry run reports an effect that no longer yi
   folder.write("app.ts", program);
   for (const command of [
     ["backup", "data", "copy"],
-    ["restore", "copy", "parts", "--parts", "2"],
+    ["restore", "copy", "parts", "--parts", "2", "--run-effects"],
   ]) {
     const { code, stderr } = await folder.run(...command);
     assert.equal(code, 0, stderr);

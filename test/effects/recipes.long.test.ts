@@ -91,7 +91,7 @@ test("throttled faxes outlast a kill, a take-over and growing, and are sent once
   assert.equal(sent.toSorted().join(""), "abcdefghijklmnopqrst");
 
   // A restore cannot know what the original has sent, so it gives the faxes up.
-  await command("restore", "backup-2", "data", "--parts", "2", "--keep-old", "old");
+  await command("restore", "backup-2", "data", "--parts", "2", "--keep-old", "old", "--run-effects");
   node = start("--parts", "2");
   await node.url();
   await command("effects", "retry", "data", "--effect", "sendFax");

@@ -67,7 +67,7 @@ for (const victim of ["auction", "shipper"])
     fleet.node(victim).stop();
     await eventually("the process is gone", async () => !fleet.node(victim).ready);
     rmSync(join(folder, victim), { recursive: true });
-    await maceken("restore", archive, join(folder, victim), "--name", victim);
+    await maceken("restore", archive, join(folder, victim), "--name", victim, "--run-effects");
     const logFile = join(folder, "restored.log");
     const restored = new NodeProcess({ name: victim, command, http: url, environment, logFile });
     t.after(() => restored.stop());

@@ -125,8 +125,7 @@ test("three nodes are restored from three moments, and each order is charged onc
   const log = await asInGuide("log data/orders --last 1000");
   const [, upgrade] = /^(\d+) .* upgrade from version 1 to 2.*\n +orders\.orders\.clear/m.exec(log)!;
   await asInGuide("restore backups/orders data/orders --keep-old old/orders");
-  for (const name of ["stock", "billing"])
-    await maceken(`restore backups/${name} data/${name} --keep-old old/${name}`);
+  for (const name of ["stock", "billing"]) await maceken(`restore backups/${name} data/${name} --keep-old old/${name}`);
   assert.match(await asInGuide("effects ls data/billing"), /bob/);
 
   const idsIn = (csv: string): string[] => Array.from(csv.matchAll(/\n(\w+),/g), ([, id]) => id!).sort();

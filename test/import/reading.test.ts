@@ -1,9 +1,10 @@
 /** Goal: a file gives the same rows however it was saved, and a broken or ambiguous one names its line. Method: files are read as the command reads them. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { z } from "zod";
 import type { CsvOptions } from "#maceken/cli/import/csv-layout.js";
 import { csvSource } from "#maceken/cli/import/csv-rows.js";
 import { jsonSource } from "#maceken/cli/import/json-rows.js";
@@ -74,13 +75,7 @@ test("every way to save a table gives the same rows, and so does a copy of them"
   });
   const text = saved(";");
   const wide = Buffer.from(`\ufeff${text}`, "utf16le");
-  const encoded = [
-    `\ufeff${text}`,
-    wide,
-    Buffer.from(wide).swap16(),
-    wide.subarray(2),
-    Buffer.from(wide.subarray(2)).swap16(),
-  ];
+  const encoded = [`\ufeff${text}`, wide, Buffer.from(wide).swap16()];
   for (const content of [...texts, ...encoded])
     for (const required of [[], ["org"]]) {
       const { values, copy } = read(content, { required });
@@ -90,6 +85,39 @@ test("every way to save a table gives the same rows, and so does a copy of them"
   assert.deepEqual(read(Buffer.from("a,b\n\xe9,\x80\n", "latin1"), { encoding: "windows-1252" }).values, [
     { a: "é", b: "€" },
   ]);
+});
+
+test("a named encoding is read as the Encoding Standard says, and UTF-16 without a mark needs its name", () => {
+  for (const [encoding, hex, title] of [
+    ["windows-949", "8c63bee7b2e1", "똠양꿍"],
+    ["big5-hkscs", "8862", "\u00ca\u0304"],
+    ["shift_jis", "93fa967b", "日本"],
+    ["gb18030", "95328236", "𠀀"],
+  ] as const) {
+    const bytes = Buffer.concat([Buffer.from("id,title\r\n1,"), Buffer.from(hex, "hex"), Buffer.from("\r\n")]);
+    assert.deepEqual(read(bytes, { encoding }).values, [{ id: "1", title }]);
+  }
+  const little = Buffer.from("id,title\n1,lamp\n", "utf16le");
+  for (const [encoding, bytes] of [
+    ["utf-16le", little],
+    ["utf-16be", Buffer.from(little).swap16()],
+  ] as const) {
+    assert.deepEqual(read(bytes, { encoding }).values, [{ id: "1", title: "lamp" }]);
+    for (const options of [{}, { encoding: "windows-1252" }])
+      assert.throws(() => read(bytes, options), { code: "MK_IMPORT_INVALID", remedy: /--encoding utf-16le/ });
+  }
+});
+
+test("the guide's schema leaves an empty cell empty, and refuses a cell that is no whole number", () => {
+  const guide = readFileSync("docs/guide/sql-export-import.md", "utf8");
+  const schema = new Function("z", `return ${/`(z\.object\(.*?)`/.exec(guide)![1]}`)(z) as z.ZodType<{
+    minutes?: number;
+  }>;
+  const parsed = ["15", "0", "", " ", "12E3"].map((minutes) => schema.safeParse({ title: "lamp", minutes }));
+  assert.deepEqual(
+    parsed.map(({ data }) => (data === undefined ? "refused" : data.minutes)),
+    [15, 0, undefined, "refused", "refused"],
+  );
 });
 
 test("odd tables keep their cells", () => {

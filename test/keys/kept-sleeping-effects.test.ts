@@ -56,7 +56,7 @@ test("an operator lists and drops the sleeping effects of a stopped node, and th
 test("sleeping effects go to the parts of their keys, with the calls that wait for them", async () => {
   const { folder, run } = keptFolder();
   await run("effects", "resume", "data", "mail");
-  await run("restore", "data", "divided", "--parts", "4");
+  await run("restore", "data", "divided", "--parts", "4", "--run-effects");
   const effects = { shop: { charge: (id: string) => `charged ${id}`, mail: (id: string) => `mailed ${id}` } };
   const from = { shop: join(folder.path, "divided") };
   await using system: any = await startSystem({ shop: sleepingEffectsApp(false) } as never, { effects, from } as never);

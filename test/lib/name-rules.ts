@@ -43,7 +43,6 @@ export const keptNames: Readonly<Record<string, string>> = {
   "look in src/library/": "a message of Chord and Pastry, which is stored and sent",
   "heldBack in src/": "a field of `status --json`",
   "beat in src/database/": "a column of maceken_nodes",
-  "setUpBeats in src/database/": "the thread of the heartbeats is a text, and reads it by this name",
-  "mostMs in src/database/": "the same",
+  "mostMs in src/database/": "the thread of the heartbeats is a text, and reads it by this name",
   "isDeadly in src/sim/": "a member of the option `tampering` of simulate()",
 };

@@ -64,8 +64,9 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
 export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   // Only its types, as for pg and @opentelemetry/api: all are optional peer dependencies.
   "@aws-sdk/client-s3": ["archive"],
-  "proxy-agent": ["archive"],
+  "socks-proxy-agent": ["archive"],
   "@duckdb/node-api": ["cli"],
+  "@exodus/bytes": ["cli", "node"],
   "@jridgewell/remapping": ["compile"],
   "@opentelemetry/api": ["node"],
   "@standard-schema/spec": ["service", "turn", "node", "check"],

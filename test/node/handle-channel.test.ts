@@ -9,13 +9,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
-import {
-  connectWithHandles,
-  ReceivingChannel,
-  SendingChannel,
-  stallTimeout,
-} from "#maceken/node/handover/handle-channel.js";
-import { handleOf, type SocketHandle } from "#maceken/node/server/socket-internals.js";
+import { ReceivingChannel, SendingChannel, stallTimeout } from "#maceken/node/handover/handle-channel.js";
+import { createHandleReceiver, handleOf, type SocketHandle } from "#maceken/node/server/socket-internals.js";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
@@ -42,7 +37,7 @@ async function connectedEnds(t: TestContext) {
   const accepted = new Promise<Socket>((resolve) =>
     meeting.on("connection", (each) => each.on("error", () => {}).once("data", () => resolve(each))),
   );
-  const socket = (await connectWithHandles(path))!;
+  const socket = createHandleReceiver(path).connect(path);
   const messages: Message[] = [];
   const handles: SocketHandle[] = [];
   const receiver = new ReceivingChannel<Message, Message>(socket, (message, handle) => {

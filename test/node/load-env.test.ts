@@ -26,3 +26,14 @@ test("marks, blank lines with spaces, comments and UTF-16 hide no setting, and t
         assert.deepEqual(values, ["1", "b", "", "4", ""], JSON.stringify(text));
       }
 });
+
+test("a setting in another encoding is refused, and a comment is not", () => {
+  const mixed = Buffer.concat([Buffer.from("A=1\n"), Buffer.from("ENV_TEST_E=1\n", "utf16le")]);
+  for (const bytes of [Buffer.from("ENV_TEST_E=1\n", "utf16le"), mixed, Buffer.from("ENV_TEST_E=Zoë", "latin1")]) {
+    writeFileSync(file, bytes);
+    assert.throws(() => loadEnv(file), { code: "MK_USAGE", message: /is not saved as UTF-8/ });
+  }
+  writeFileSync(file, "# Zoë\nENV_TEST_E=2", "latin1");
+  loadEnv(file);
+  assert.equal(process.env["ENV_TEST_E"], "2");
+});

@@ -50,7 +50,7 @@ test("a command is not sent to an old node", async (t) => {
   assert.deepEqual(old.asked, ["path check"]);
 });
 
-const takeOver = (directory: string) => TakeOver.begin(directory, undefined as never, () => {});
+const takeOver = (directory: string) => TakeOver.begin(directory, undefined as never, () => {}, undefined);
 
 test("a process that cannot hand over at all is refused", async (t) => {
   await assert.rejects(takeOver((await oldProcess(t)).directory), tooOld);

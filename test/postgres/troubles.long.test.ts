@@ -179,6 +179,14 @@ describe("a database in trouble", { skip: !isHere && "PostgreSQL is not installe
     assert.deepEqual(verdicts, [...Array(10).fill("outage"), undefined, undefined]);
   });
 
+  test("a connection that has become read-only is given up", async (t) => {
+    const pool = poolWith(t, { max: 1 });
+    await pool.query("SET default_transaction_read_only = on");
+    const book = transaction(pool, () => 1);
+    await assert.rejects(book([], context("failed over")), { ...unavailable, message: /read-only/ });
+    assert.equal(await book([], context("failed over")), 1);
+  });
+
   test("commits are durable and rows are read alike, whatever the defaults are", async (t) => {
     await server.run(
       "CREATE SCHEMA odd",

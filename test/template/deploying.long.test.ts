@@ -163,6 +163,7 @@ test("an invoice is paid once, despite lost answers and a restore", async (t) =>
   assert.equal((await site.server.kill("SIGTERM")).code, 0);
 
   await site.succeed([maceken, "restore", "copy", "restored"]);
+  await site.succeed([maceken, "effects", "resume", "restored", "--all"]);
   await site.start({ DATA: "restored" });
   assert.notEqual(await ann.ok(`${orgPath}/add`, ["Axe"]), lostId);
   await enterAndPay(3);

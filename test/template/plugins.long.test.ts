@@ -40,7 +40,8 @@ after(async () => {
 
 /** Adds plugins that the recipe lacks, and a role of the program's own, with which admins cannot cancel invitations. */
 function addFurtherOptions(project: string): void {
-  const imports = `import { emailOTP, magicLink, phoneNumber } from "better-auth/plugins";
+  const imports = `import { createAuthMiddleware } from "better-auth/api";
+    import { emailOTP, magicLink, phoneNumber } from "better-auth/plugins";
     import { defaultAc, ownerAc } from "better-auth/plugins/organization/access";
     const mailCode = async (to: string, code: string) =>
       console.log("Mail to %s: http://localhost/?link=%s", to, code);`;
@@ -52,6 +53,15 @@ function addFurtherOptions(project: string): void {
       magicLink({ sendMagicLink: ({ email, token }) => mailCode(email, token) }),
       phoneNumber({ sendOTP() {} }),`;
   edit(project, "login.ts", "plugins: [", options);
+  const limiting = `{ id: "limiting", hooks: { after: [{
+        matcher: ({ body }: { body?: any }) => body?.name === "limited",
+        handler: createAuthMiddleware(async ({ context }) => void (await context.adapter.updateMany({
+          model: "apikey",
+          where: [{ field: "name", value: "limited" }],
+          update: { rateLimitMax: 1, rateLimitTimeWindow: 3_600_000 },
+        }))),
+      }] } },`;
+  edit(project, "login.ts", "plugins: [", `plugins: [${limiting}`);
 }
 
 /** All these requests are equal but for `headers`. */
@@ -117,6 +127,25 @@ test("an API key works unless it is wrong, its user is banned, or it is deleted 
   isBusy = false;
   await Promise.all(scripts);
   assert.deepEqual([status, await add(org, headers)], [200, 401]);
+});
+
+test("a limited API key is told when its period ends, and so is a limited address", async () => {
+  const ivy = await site.user("ivy");
+  const org = await ivy.found();
+  const { key } = await ivy.ok("/auth/api-key/create", { name: "limited" });
+  const headers = { "x-api-key": key };
+  assert.equal(await add(org, headers), 200);
+  for (const [path, body] of [[`/api/orgs/${org}/add`, ["Saw"]], ["/auth/organization/list"]] as const) {
+    const answer = await nobody.ask(path, body, headers);
+    const seconds = Number(answer.headers.get("retry-after"));
+    assert.ok(answer.status === 429 && seconds > 3_000 && seconds <= 3_600, `${path}: ${answer.status}, ${seconds}`);
+  }
+  const guess = () =>
+    ivy.ask("/auth/request-password-reset", { email: ivy.email }, { "x-forwarded-for": "198.51.100.9" });
+  const refused = (await Promise.all(Array.from({ length: 9 }, guess))).find(({ headers }) =>
+    headers.has("x-retry-after"),
+  )!;
+  assert.equal(refused.headers.get("retry-after"), refused.headers.get("x-retry-after"));
 });
 
 test("an operator creates, promotes, demotes and deletes users, but not the last admin", async () => {

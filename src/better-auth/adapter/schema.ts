@@ -36,7 +36,7 @@ export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOp
   return {
     unique: tables.flatMap((table) => uniqueFieldsOf(helpers, table)),
     foreignKeys: tables.flatMap((table) => foreignKeysOf(helpers, table)),
-    expiring: ["session", "verification"].flatMap((table) => namesOf(helpers, table, ["expiresAt"]) ?? []),
+    expiring: ["session", "verification", "apikey"].flatMap((table) => namesOf(helpers, table, ["expiresAt"]) ?? []),
     users: namesOf(helpers, "user", ["email"]),
     invitations: namesOf(helpers, "invitation", ["email", "status"]),
     tokens: namesOf(helpers, "verification", ["identifier", "value"]),

@@ -1,5 +1,6 @@
 /** Finds out who sends a request to the program, and with which role. */
 import { isBanned, type LoginContext } from "./context.ts";
+import { withRetryAfter } from "./rate-limits.ts";
 import { loginError } from "./serving.ts";
 
 /**
@@ -29,15 +30,15 @@ export async function findCaller(
   if (headers.get("sec-fetch-site")?.includes("-site") && !isLink)
     return loginError(403, "FORBIDDEN", "Other sites may not do this.");
   const credentials = [...headers].filter(([name]) => !varyingHeaders.some((pattern) => pattern.test(name)));
-  try {
-    return await login.database.remember(JSON.stringify([org, credentials]), async () => {
-      const user = await login.userWith(new Headers(credentials));
-      if (user === undefined || isBanned(user)) return undefined;
-      return { id: user.id, role: org === undefined ? "user" : await login.roleOf(user.id, org) };
-    });
-  } catch (error) {
-    // Plugins refuse a wrong credential by throwing.
+  const lookUp = async (): Promise<LoginCaller | undefined> => {
+    const user = await login.userWith(new Headers(credentials));
+    if (user === undefined || isBanned(user)) return undefined;
+    return { id: user.id, role: org === undefined ? "user" : await login.roleOf(user.id, org) };
+  };
+  // Plugins refuse a wrong credential by throwing.
+  const refusal = (error: unknown): Response | undefined => {
     if (!login.api.isAPIError(error) || error.statusCode >= 500) throw error;
     return error.statusCode === 429 ? loginError(429, "TOO_MANY_REQUESTS", error.message) : undefined;
-  }
+  };
+  return withRetryAfter(() => login.database.remember(JSON.stringify([org, credentials]), lookUp).catch(refusal));
 }

@@ -2,6 +2,7 @@
  * Makes rate limits count per period. Better Auth resets a counter only after a whole period without a request, so an
  * office or a steady client would reach any limit in the end.
  */
+import { AsyncLocalStorage } from "node:async_hooks";
 import type { BetterAuthOptions } from "better-auth";
 import type { DBAdapter } from "better-auth/adapters";
 import { type LoginContext, type RateCounter, whereEqual } from "./context.ts";
@@ -48,16 +49,36 @@ export function withAddressLimits(login: LoginContext, options: BetterAuthOption
   return { ...options, rateLimit: { ...(isInMemory && { customStorage: { consume } }), ...given, customRules } };
 }
 
+/** When the API key that the running request has looked up is admitted again, if its limit refuses it. In ms since 1970. */
+const keyOfRequest = new AsyncLocalStorage<{ admittedAtMs?: number | undefined }>();
+
+/** Adds `Retry-After` to a 429. Better Auth has a header of its own for addresses, and none for API keys. */
+export async function withRetryAfter<T>(work: () => Promise<T>): Promise<T> {
+  const key: { admittedAtMs?: number } = {};
+  const answer = await keyOfRequest.run(key, work);
+  if (!(answer instanceof Response) || answer.status !== 429 || answer.headers.has("retry-after")) return answer;
+  const keySeconds = key.admittedAtMs && Math.max(1, Math.ceil((key.admittedAtMs - Date.now()) / 1_000));
+  const seconds = answer.headers.get("x-retry-after") ?? keySeconds;
+  if (seconds) answer.headers.set("retry-after", `${seconds}`);
+  return answer;
+}
+
+type KeyLimit = "rateLimitTimeWindow" | "remaining" | "refillInterval";
+type Key = { id: string; createdAt: Date } & Record<"lastRequest" | "lastRefillAt", Date | null> &
+  Record<KeyLimit, number | null>;
+
 /** The periods of an API key begin at its creation. Its first lookup in a new period resets its count. */
 export function withKeyPeriods(adapter: DBAdapter): DBAdapter {
-  type Key = { id: string; createdAt: Date; lastRequest: Date | null; rateLimitTimeWindow: number | null };
   async function findOne(query: Parameters<DBAdapter["findOne"]>[0]): Promise<unknown> {
     const key = await adapter.findOne<Key>(query);
-    if (query.model !== "apikey" || query.where[0]?.field !== "key" || !key?.lastRequest || !key.rateLimitTimeWindow)
-      return key;
+    if (query.model !== "apikey" || query.where[0]?.field !== "key" || !key) return key;
+    const { createdAt, lastRequest, lastRefillAt, refillInterval, rateLimitTimeWindow: periodMs } = key;
     const now = new Date();
-    const periodStart = new Date(+now - ((+now - +key.createdAt) % key.rateLimitTimeWindow));
-    if (key.lastRequest >= periodStart) return key;
+    const periodStart = new Date(+now - (periodMs ? (+now - +createdAt) % periodMs : 0));
+    const nextRefillMs = refillInterval ? +(lastRefillAt ?? createdAt) + refillInterval : undefined;
+    const request = keyOfRequest.getStore();
+    if (request) request.admittedAtMs = key.remaining === 0 ? nextRefillMs : +periodStart + (periodMs ?? 0);
+    if (!lastRequest || !periodMs || lastRequest >= periodStart) return key;
     // Of several requests at once, only one resets the count.
     const where = [
       ...whereEqual({ id: key.id }),

@@ -2,7 +2,7 @@
 import { isRejection } from "maceken";
 import type { LoginContext, RateCounter } from "./context.ts";
 import type { LoginMail } from "./options.ts";
-import { loginRoutes } from "./rate-limits.ts";
+import { loginRoutes, withRetryAfter } from "./rate-limits.ts";
 
 // A test runner that fakes the timers later must not stop an answer.
 const { setTimeout, clearTimeout } = globalThis;
@@ -31,7 +31,7 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
     let counter: RateCounter | undefined;
     const padding = slowRoutes.test(pathname) && new Promise((end) => setTimeout(end, slowRouteMs));
     const answer = transact(login, async () => {
-      const response = await login.auth.handler(new Request(url, { method, headers, body }));
+      const response = await withRetryAfter(() => login.auth.handler(new Request(url, { method, headers, body })));
       counter = login.request.getStore()?.counter;
       return response;
     });

@@ -9,7 +9,7 @@ import { unusedExpirySteps } from "./unused.ts";
 
 /**
  * The database of one instance of Better Auth. Declare it as a kind, with `LoginRow` below it, and give one of its keys to
- * `macekenAdapter`. Override `changed` to keep your own keys in step with it. It deletes expired sessions and tokens every hour.
+ * `macekenAdapter`. Override `changed` to keep your own keys in step with it. It deletes expired sessions, tokens and API keys every hour.
  * @example
  * class Accounts extends Logins {
  *   signUps = 0;
@@ -107,7 +107,15 @@ export class Logins extends Service {
   #keepSchema(schema: LoginSchema): void {
     if (this.schemaText === "") this.turn.every(this.removeExpired, "1 h");
     const text = JSON.stringify(schema);
-    if (text !== this.schemaText) this.schemaText = text;
+    if (text === this.schemaText) return;
+    // A record enters the index of expiries when it is written. Those of a model that did not expire before are written again.
+    const { expiring } = JSON.parse(this.schemaText || text) as LoginSchema;
+    for (const { model, expiresAt } of schema.expiring) {
+      if (expiring.some((each) => each.model === model)) continue;
+      const where = [{ field: expiresAt, operator: "ne", value: null }];
+      void this.turn.send(this.finishSteps, schema, [{ action: "update", model, where, isBulk: true }]);
+    }
+    this.schemaText = text;
   }
 
   private removeExpired(): Promise<undefined> | undefined {

@@ -4,11 +4,12 @@
  */
 import { createReadStream } from "node:fs";
 import { join } from "node:path";
+import { legacyHookDecode } from "@exodus/bytes/encoding.js";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { tokenProblem } from "../../node/http/admin-token.ts";
 import { dashboardAddress, maxNodes, type NodeDashboard, NotSearched } from "../../node/operators/find-client.ts";
-import { decodeSettings, withoutLineEnd } from "../../node/running/line-ends.ts";
+import { withoutLineEnd } from "../../node/running/line-ends.ts";
 import type { CommandInput, OptionSpec } from "./command.ts";
 
 /** Its name beside the data directories of `maceken dev`. */
@@ -49,7 +50,7 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
   const bytes = Buffer.concat(pieces);
   if (bytes.length > maxBytes) throw wrong(" is larger than 1 MiB");
   const found = new Map<string, NodeDashboard>();
-  for (const [i, line] of decodeSettings(bytes)
+  for (const [i, line] of legacyHookDecode(bytes)
     .split(/\r*\n|\r/)
     .entries()) {
     const words = withoutComment(line.trim().split(/\s+/));
@@ -57,7 +58,7 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
     if (node === "") continue;
     const address = dashboardAddress(given);
     const at = `, line ${i + 1}: `;
-    if (words.join("").includes("\ufffd")) throw wrong(`${at}the file is not saved as UTF-8`);
+    if (/[\0\ufffd]/.test(words.join(""))) throw wrong(`${at}the file is not saved as UTF-8`);
     if (!isName(node)) throw wrong(`${at}the first word is not the name of a node`);
     if (address === undefined) throw wrong(`${at}the second word is not HOST:PORT, or a URL without a password`);
     const problem = token === undefined ? undefined : tokenProblem(token);

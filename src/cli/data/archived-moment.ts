@@ -19,6 +19,7 @@ import { ReadableObjects } from "../../archive/readable-objects.ts";
 import type { NamedFiles } from "../../archive/restore-needs.ts";
 import {
   type ArchiveSurvey,
+  isAtOrBefore,
   strandedAfter,
   type Stretch,
   stretchWith,
@@ -69,6 +70,9 @@ export interface ArchivedMoment {
   complete(named: NamedFiles): Promise<void>;
 }
 
+/** The `details` of errors in fetches that had a choice of snapshots. The log of a stretch has no gap, so each leads to the same turn. */
+const withOtherSnapshot = new WeakSet<object>();
+
 function marksOf({ channels }: KernelView): Map<string, PeerMarks> {
   return new Map(
     [...channels.all()].map(({ peer, incarnation, sent, executed }) => [
@@ -88,7 +92,7 @@ export async function isArchive(location: string, input: CommandInput): Promise<
 }
 
 /**
- * `action` gets one moment, or one for each part of a node in parts, and why --skip-damaged has left objects out. The temporary directory is created beside
+ * `action` gets one moment, or one for each part of a node in parts, and why damaged objects were left out. The temporary directory is created beside
  * `target`, or without one in the system's temporary folder.
  */
 export async function withArchived<T>(
@@ -96,24 +100,20 @@ export async function withArchived<T>(
   input: CommandInput,
   location: string,
   target: string | undefined,
-  action: (moments: readonly ArchivedMoment[], skipped?: readonly string[]) => Promise<T>,
+  action: (moments: readonly ArchivedMoment[], skipped: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const store = openStore(location);
-  if (input.flags["skip-damaged"] !== true) return withMoments(command, input, store, target, action);
-  const readable = new ReadableObjects(store);
-  const withSkipped = (moments: readonly ArchivedMoment[]): Promise<T> =>
-    action(
-      moments,
-      readable.problems.map(({ message }) => message),
-    );
+  const readable = new ReadableObjects(openStore(location));
+  const skipsDamage = input.flags["skip-damaged"] === true;
+  const skipped = (): string[] => readable.problems.map(({ message }) => message);
   for (;;)
     try {
-      return await withMoments(command, input, readable.store, target, withSkipped);
+      return await withMoments(command, input, readable.store, target, (moments) => action(moments, skipped()));
     } catch (error) {
-      if (readable.leaveOut(error)) continue;
+      if (!(error instanceof MaceKenError)) throw error;
+      const maySkip = skipsDamage || withOtherSnapshot.has(Object(error.details));
+      if (maySkip && readable.leaveOut(error, skipsDamage)) continue;
       // If too little is left, the damage is the reason.
-      const isUsage = error instanceof MaceKenError && error.code === "MK_USAGE";
-      throw (isUsage ? readable.problems.at(-1) : undefined) ?? error;
+      throw (error.code === "MK_USAGE" ? readable.problems.at(-1) : undefined) ?? error;
     }
 }
 
@@ -201,12 +201,17 @@ async function fetchOne(
 ): Promise<ArchivedMoment> {
   const stretch = stretchOf(store, survey, node, wanted);
   const newest = survey.stretches.findLast((each) => isSameIncarnation(each, stretch))!;
-  const before = stretch.snapshots.filter(({ ms }) => wanted === undefined || !("ms" in wanted) || ms <= wanted.ms);
+  const before = stretch.snapshots.filter((each) => isAtOrBefore(each, wanted));
   const snapshots = isEarly && before.length > 1 ? before.slice(0, -1) : before;
   withLogErrors(() => removeTree(directory));
   mkdirSync(directory);
   const disk = new NodeDisk();
-  const fetched = await fetchMoment(store, { ...stretch, snapshots }, wanted, disk, directory);
+  const fetched = await fetchMoment(store, { ...stretch, snapshots }, wanted, disk, directory).catch(
+    (error: MaceKenError) => {
+      if (before.length > 1) withOtherSnapshot.add(Object(error.details));
+      throw error;
+    },
+  );
   const stranded = strandedAfter(survey.stranded, stretch, fetched.turn);
   const ends = [newest, ...stranded.filter((each) => isSameIncarnation(each, stretch))].map(({ to }) => to);
   const last = ends.reduce((latest, end) => (end.turn > latest.turn ? end : latest));

@@ -11,7 +11,7 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
-import { lockDirectory, type DirectoryLock } from "../../log/disk/directory-lock-node.ts";
+import { lockDirectory, type DirectoryLock, unlessLocked } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { removeTree } from "../../log/disk/disk-node.ts";
@@ -20,7 +20,7 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
 import { callControl, untilReached } from "../../node/operators/control-socket.ts";
-import { delay } from "../../base/timers-node.ts";
+import { waitUntil } from "../../node/process/node-time.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { partDirectory } from "../../node/discovery/parts-directory.ts";
 import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
@@ -138,7 +138,7 @@ async function copyParts(
   try {
     const copies = await mapParts(node, async (directory, index): Promise<LogCopy> => {
       const original = openOriginal(command, disk, directory);
-      const lock = await lockUnlessRunning(original.directory);
+      const lock = await lockDirectory(original.directory).catch(unlessLocked);
       // A copy from a database is removed as soon as this part is done.
       if (node.log === undefined) locks.push(lock);
       else await lock?.release();
@@ -187,15 +187,6 @@ function assertNew(target: string): void {
     });
 }
 
-async function lockUnlessRunning(directory: string): Promise<DirectoryLock | undefined> {
-  try {
-    return await lockDirectory(directory);
-  } catch (error) {
-    if (error instanceof MaceKenError && error.code === "MK_DIRECTORY_LOCKED") return undefined;
-    throw error;
-  }
-}
-
 /** Returns undefined if no node runs in the directory. */
 async function askStatus(directory: string): Promise<NodeStatus | undefined> {
   return (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
@@ -222,20 +213,18 @@ async function awaitErasures(directories: readonly string[]): Promise<readonly s
     const answers = await Promise.all(directories.map(ask));
     return answers.filter((answer) => answer !== undefined);
   };
-  const listErasures = async (): Promise<string[]> => (await askAll()).flatMap(({ erasing = [] }) => erasing);
   const first = await askAll(awaitStatus);
   if (first.every(({ kinds, erasing }) => kinds === undefined && erasing === undefined)) return [];
   let left = first.flatMap(({ erasing = [] }) => erasing);
-  for (let waitedMs = 0; left.length > 0 && waitedMs < erasureTimeoutMs; waitedMs += pollMs) {
-    await delay(pollMs);
-    const now = await listErasures();
+  const haveEnded = async (): Promise<boolean> => {
+    const now = (await askAll()).flatMap(({ erasing = [] }) => erasing);
     left = left.filter((name) => now.includes(name));
-  }
+    return left.length === 0;
+  };
+  if (left.length > 0) await waitUntil(haveEnded, erasureTimeoutMs, pollMs);
   // Messages to part 0 remove the rows of global lists. A busy node always has some messages under way, hence the timeout.
-  for (let waitedMs = 0; directories.length > 1 && waitedMs < deliveryTimeoutMs; waitedMs += pollMs) {
-    if ((await askAll()).every(({ waitingMessages }) => waitingMessages === 0)) break;
-    await delay(pollMs);
-  }
+  const areDelivered = async (): Promise<boolean> => (await askAll()).every((each) => each.waitingMessages === 0);
+  if (directories.length > 1) await waitUntil(areDelivered, deliveryTimeoutMs, pollMs);
   return left;
 }
 
@@ -256,14 +245,11 @@ async function awaitDurable(directories: readonly string[]): Promise<Statuses> {
     if (first === undefined) return;
     const { executed = 0 } = first;
     let { durable = 0 } = first;
-    for (
-      let waitedMs = 0;
-      hasKeys(first) && durable < executed && waitedMs < durableTimeoutMs;
-      waitedMs += durablePollMs
-    ) {
-      await delay(durablePollMs);
+    const isDurable = async (): Promise<boolean> => {
       durable = (await askStatus(directory))?.durable ?? durable;
-    }
+      return durable >= executed;
+    };
+    if (hasKeys(first) && durable < executed) await waitUntil(isDurable, durableTimeoutMs, durablePollMs);
     statuses.set(directory, { ...first, durable });
   };
   await Promise.all(directories.map(awaitPart));
@@ -382,11 +368,7 @@ function clearPartialLog(disk: Disk, partial: string, also: readonly string[]): 
   const left = withLogErrors(() => disk.list(partial)).filter(
     (name) => !name.startsWith("maceken.") && name !== gitIgnoreName,
   );
-  if (left.length > 0)
-    throw new MaceKenError(
-      "MK_DIRECTORY_NOT_EMPTY",
-      `${basename(partial)} contains ${left[0]!}, which does not come from a backup`,
-    );
+  if (left.length > 0) throw foreignFile(partial, left[0]!);
   ignoreInGit(partial);
 }
 
@@ -394,11 +376,12 @@ function clearPartialLog(disk: Disk, partial: string, also: readonly string[]): 
 function clearPartialParts(disk: Disk, partial: string): void {
   const found = withLogErrors(() => disk.list(partial)).filter((name) => name !== gitIgnoreName);
   const foreign = found.find((name) => !isOfParts(name));
-  if (foreign !== undefined)
-    throw new MaceKenError(
-      "MK_DIRECTORY_NOT_EMPTY",
-      `${basename(partial)} contains ${foreign}, which does not come from a backup of this node`,
-    );
+  if (foreign !== undefined) throw foreignFile(partial, foreign);
   for (const name of found) withLogErrors(() => removeTree(join(partial, name)));
   ignoreInGit(partial);
+}
+
+function foreignFile(partial: string, name: string): MaceKenError {
+  const message = `${basename(partial)} contains ${name}, which does not come from a backup of this node`;
+  return new MaceKenError("MK_DIRECTORY_NOT_EMPTY", message);
 }

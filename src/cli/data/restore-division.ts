@@ -58,9 +58,7 @@ export async function planDivision(
     },
     move,
     withLogs: (action) =>
-      withTemporaryDirectory(input, (directory) =>
-        action(divider.write(directory, shouldPauseEffects(input, move))),
-      ),
+      withTemporaryDirectory(input, (directory) => action(divider.write(directory, shouldPauseEffects(input, move)))),
     describeParts: (written) => ({
       parts: keys.map((own, index) => ({
         name: nameOfPart(name, index),

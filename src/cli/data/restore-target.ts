@@ -43,14 +43,35 @@ import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts
 import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 
 /** Errors of both methods: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, MK_USAGE, and those of a database. */
-export interface RestoreTarget {
+export abstract class RestoreTarget {
+  protected readonly input: CommandInput;
+  protected readonly name: string;
+  protected readonly count: number;
+  #checked: Promise<string | undefined> | undefined;
+
+  /** The target that DIR and --log name, for a node that gets `count` parts. */
+  static of(input: CommandInput, name: string, count: number): RestoreTarget {
+    return new (input.values["log"] === undefined ? DirectoryTarget : DatabaseTarget)(input, name, count);
+  }
+
+  constructor(input: CommandInput, name: string, count: number) {
+    this.input = input;
+    this.name = name;
+    this.count = count;
+  }
+
   /**
    * Throws if `write` would be refused, and changes nothing. Returns the path at which the old data would be kept, or undefined
    * if there are none. Later calls return the first result.
    */
-  check(): Promise<string | undefined>;
+  check(): Promise<string | undefined> {
+    this.#checked ??= this.checkNow();
+    return this.#checked;
+  }
+
+  protected abstract checkNow(): Promise<string | undefined>;
   /** `logs` has one log for each part. `move` is given if the node keeps its incarnation. */
-  write(logs: readonly ReadyLog[], move: MovePlan | undefined): Promise<WrittenNode>;
+  abstract write(logs: readonly ReadyLog[], move: MovePlan | undefined): Promise<WrittenNode>;
 }
 
 /** A log that is ready to be copied to the target. */
@@ -80,12 +101,6 @@ export interface WrittenLog {
   readonly incarnation: string;
 }
 
-/** The target that DIR and --log name, for a node that gets `count` parts. */
-export function restoreTarget(input: CommandInput, name: string, count: number): RestoreTarget {
-  const { log } = input.values;
-  return log === undefined ? new DirectoryTarget(input, name, count) : new DatabaseTarget(input, log, name, count);
-}
-
 /** The directory is beside the target, where there is room for the state. Only its owner may read it, because it gets the node's key. */
 export async function withTemporaryDirectory<T>(
   input: CommandInput,
@@ -102,27 +117,11 @@ export async function withTemporaryDirectory<T>(
   }
 }
 
-class DirectoryTarget implements RestoreTarget {
+class DirectoryTarget extends RestoreTarget {
   readonly #disk = new NodeDisk();
-  readonly #input: CommandInput;
-  readonly #directory: string;
-  readonly #name: string;
-  readonly #count: number;
-  #checked: Promise<string | undefined> | undefined;
+  readonly #directory = resolve(this.input.arguments["DIR"]!);
 
-  constructor(input: CommandInput, name: string, count: number) {
-    this.#input = input;
-    this.#directory = resolve(input.arguments["DIR"]!);
-    this.#name = name;
-    this.#count = count;
-  }
-
-  check(): Promise<string | undefined> {
-    this.#checked ??= this.#check();
-    return this.#checked;
-  }
-
-  async #check(): Promise<string | undefined> {
+  protected async checkNow(): Promise<string | undefined> {
     assertWritable(this.#disk, this.#directory);
     for (const each of this.#lockableDirectories()) await requireUnlocked(each);
     return this.#pathOfReplaced();
@@ -133,7 +132,7 @@ class DirectoryTarget implements RestoreTarget {
     const directory = this.#directory;
     // An interrupted restore may have left the folders of parts without the file that counts them.
     const hasParts = existsSync(partDirectory(directory, 0)) || readParts(directory) !== undefined;
-    const involvesParts = hasParts || this.#count > 1;
+    const involvesParts = hasParts || this.count > 1;
     if (involvesParts) await this.check();
     ensureDirectory(disk, directory);
     const locks: DirectoryLock[] = [];
@@ -142,7 +141,7 @@ class DirectoryTarget implements RestoreTarget {
       const replaced = this.#pathOfReplaced();
       const old = logDirectories(directory, readParts(directory)?.count ?? 1);
       await move?.confirm({ disk, directory, store: async () => {} }, replaced === undefined ? [] : old);
-      if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
+      if (replaced !== undefined) keepReplaced(this.name, old, replaced);
       ignoreInGit(directory);
       withLogErrors(() => {
         markReplaced(disk, directory, move);
@@ -155,9 +154,9 @@ class DirectoryTarget implements RestoreTarget {
       if (involvesParts)
         for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));
       const parts: WrittenLog[] = [];
-      for (const [index, to] of logDirectories(directory, this.#count).entries())
+      for (const [index, to] of logDirectories(directory, this.count).entries())
         parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));
-      if (this.#count > 1) finishParts(disk, directory, this.#name, this.#count);
+      if (this.count > 1) finishParts(disk, directory, this.name, this.count);
       return { directory, parts, replaced };
     } finally {
       for (const lock of locks) await lock.release();
@@ -184,11 +183,11 @@ class DirectoryTarget implements RestoreTarget {
     const parts = readParts(directory);
     if (found.length === 0 || (parts === undefined && isUnfinished(disk, directory))) return undefined;
     const manifest = manifestIfReadable(disk, parts === undefined ? directory : partDirectory(directory, 0));
-    const isOwn = (parts ?? manifest)?.name === this.#name && manifest?.backup === undefined;
-    if (isOwn && this.#input.values["keep-old"] !== undefined) return pathOfReplaced(this.#input, this.#name, disk);
+    const isOwn = (parts ?? manifest)?.name === this.name && manifest?.backup === undefined;
+    if (isOwn && this.input.values["keep-old"] !== undefined) return pathOfReplaced(this.input, this.name, disk);
     const remedy =
-      this.#input.values["retire"] === undefined
-        ? `To replace these data of ${this.#name}, add --keep-old PATH: they are saved there first.`
+      this.input.values["retire"] === undefined
+        ? `To replace these data of ${this.name}, add --keep-old PATH: they are saved there first.`
         : movedAlready;
     throw new MaceKenError(
       "MK_DIRECTORY_NOT_EMPTY",
@@ -213,36 +212,20 @@ function manifestIfReadable(disk: Disk, directory: string): Manifest | null {
 }
 
 /** The log of part 0 is claimed throughout. It is cleared first and written last, so it shows whether the restore is complete. */
-class DatabaseTarget implements RestoreTarget {
-  readonly #input: CommandInput;
-  readonly #log: string;
-  readonly #name: string;
-  readonly #count: number;
-  #checked: Promise<string | undefined> | undefined;
+class DatabaseTarget extends RestoreTarget {
+  readonly #log = this.input.values["log"]!;
 
-  constructor(input: CommandInput, log: string, name: string, count: number) {
-    this.#input = input;
-    this.#log = log;
-    this.#name = name;
-    this.#count = count;
-  }
-
-  check(): Promise<string | undefined> {
-    this.#checked ??= this.#check();
-    return this.#checked;
-  }
-
-  async #check(): Promise<string | undefined> {
+  protected async checkNow(): Promise<string | undefined> {
     const { tryClaim } = await import("../../database/try-claim.ts");
     const oldCount = await this.#oldCount();
-    const names = this.#logNames(Math.max(oldCount, this.#count));
+    const names = this.#logNames(Math.max(oldCount, this.count));
     const files: string[][] = [];
     for (const each of names) files.push(await tryClaim(this.#log, each));
     const taken = names.find((_, index) => index >= oldCount && hasData(files[index]!));
     if (taken !== undefined)
       throw new MaceKenError(
         "MK_USAGE",
-        `the database has a node ${taken}, and a part of ${this.#name} needs this name`,
+        `the database has a node ${taken}, and a part of ${this.name} needs this name`,
         {
           remedy: "Restore into another database.",
         },
@@ -252,13 +235,13 @@ class DatabaseTarget implements RestoreTarget {
 
   async write(logs: readonly ReadyLog[], move: MovePlan | undefined): Promise<WrittenNode> {
     const oldCount = await this.#oldCount();
-    const involvesParts = oldCount > 1 || this.#count > 1;
+    const involvesParts = oldCount > 1 || this.count > 1;
     if (involvesParts) await this.check();
     // A node that grows in place keeps its incarnation, so its old logs must not have lost commits.
     const options = { acceptsLoss: move?.isInPlace !== true };
     const replace = async (first: TargetDirectory): Promise<WrittenNode> => {
       const replaced = await withTargets(
-        this.#input,
+        this.input,
         this.#log,
         this.#logNames(oldCount).slice(1),
         (others) => this.#clearOld([first, ...others], move, involvesParts),
@@ -295,13 +278,13 @@ class DatabaseTarget implements RestoreTarget {
       targets.map(({ disk, directory }) => withLogErrors(() => disk.list(directory))),
     );
     await move?.confirm(first, replaced === undefined ? [] : old);
-    if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
+    if (replaced !== undefined) keepReplaced(this.name, old, replaced);
     withLogErrors(() => markReplaced(first.disk, first.directory, move));
     for (const [index, { disk, directory, store }] of targets.entries()) {
       withLogErrors(() => {
         clearLog(disk, directory);
         // The node no longer has this part, so its log is left empty.
-        if (index >= this.#count) markFinished(disk, directory);
+        if (index >= this.count) markFinished(disk, directory);
       });
       if (storesEach) await store();
     }
@@ -311,11 +294,11 @@ class DatabaseTarget implements RestoreTarget {
   /** Stores the new number of parts, and writes all logs but that of part 0. Returns them by the index of their part. */
   async #writeOtherParts(oldCount: number, logs: readonly ReadyLog[]): Promise<WrittenLog[]> {
     const { replacePartsInDatabase } = await import("../../node/discovery/parts-table.ts");
-    for (let index = oldCount; index < this.#count; index++)
+    for (let index = oldCount; index < this.count; index++)
       await this.#withPart(index, async ({ disk, directory }) => withLogErrors(() => clearLog(disk, directory)));
-    await replacePartsInDatabase(this.#log, this.#name, this.#count);
+    await replacePartsInDatabase(this.#log, this.name, this.count);
     const parts: WrittenLog[] = [];
-    for (let index = this.#count - 1; index > 0; index--)
+    for (let index = this.count - 1; index > 0; index--)
       parts[index] = await this.#withPart(index, (target) => writeLog(target, logs[index]!));
     return parts;
   }
@@ -329,22 +312,22 @@ class DatabaseTarget implements RestoreTarget {
   }
 
   #inputFor(index: number): CommandInput {
-    return { ...this.#input, arguments: { DIR: nameOfPart(this.#name, index) } };
+    return { ...this.input, arguments: { DIR: nameOfPart(this.name, index) } };
   }
 
   #logNames(count: number): string[] {
-    return Array.from({ length: count }, (_, index) => nameOfPart(this.#name, index));
+    return Array.from({ length: count }, (_, index) => nameOfPart(this.name, index));
   }
 
   async #oldCount(): Promise<number> {
     const { partsInDatabase } = await import("../../node/discovery/parts-table.ts");
-    return (await partsInDatabase(this.#log, this.#name)) ?? 1;
+    return (await partsInDatabase(this.#log, this.name)) ?? 1;
   }
 
   /** `files` has the file names in each part's log. Returns undefined if they have nothing worth keeping. */
   #pathOfReplaced(files: readonly (readonly string[])[]): string | undefined {
     if (isInterrupted(files[0]!) || !files.some(hasData)) return undefined;
-    return pathOfReplaced(this.#input, this.#name, new NodeDisk());
+    return pathOfReplaced(this.input, this.name, new NodeDisk());
   }
 }
 

@@ -14,7 +14,6 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { readParts } from "../../node/discovery/parts-directory.ts";
-import type { ArchivedMoment } from "./archived-moment.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -25,8 +24,14 @@ import { numberIn, usage } from "../command/parse.ts";
 import { withEarlyMark } from "./early-mark.ts";
 import { skipDamagedOption } from "./losses.ts";
 import { planCopies, shouldPauseEffects } from "./restore-plan.ts";
-import { formatOpenCalls, formatPausedEffects, formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
-import { restoreTarget, withTemporaryDirectory } from "./restore-target.ts";
+import {
+  formatOpenCalls,
+  formatPausedEffects,
+  formatRestored,
+  type Restored,
+  type RestoreSource,
+} from "./restore-report.ts";
+import { RestoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -53,8 +58,9 @@ export const command: CommandSpec = {
     "After a database was restored to an earlier time, give only --log, without BACKUP and DIR. All nodes in that database then",
     "count as restored, and can start from the older data.",
     "",
-    "--skip-damaged gives up damaged sleeping keys and long answers. From an archive, it also goes back to an earlier snapshot",
-    "in place of a damaged one, and ends before a damaged piece of the log. It needs free space for one more copy of the state.",
+    "If a snapshot in an archive is damaged, the command uses an earlier one, and says so (`skipped` with --json).",
+    "--skip-damaged gives up damaged sleeping keys and long answers. From an archive, it also gives up the turns that damage has",
+    "cut off. It needs free space for one more copy of the state.",
     "If the archive has later turns that cannot be restored, the command says so (`stranded` with --json), and ends with 0.",
     "",
     "If several nodes have used one name in an archive, the command takes the one that began last, and warns (`warnings` with",
@@ -111,11 +117,11 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput): Promise<number> {
   const { BACKUP: backup, DIR: directory } = input.arguments;
-  const { log } = input.values;
+  const { log, parts } = input.values;
   const isDry = input.flags["dry-run"] === true;
   if (input.values["keep-old"] !== undefined && directory === undefined)
     throw usage(command, "--keep-old needs BACKUP and DIR");
-  const count = countOf(input.values["parts"]);
+  const count = parts === undefined ? undefined : validatePartCount(numberIn(parts) || parts, "--parts");
   if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
   if (input.values["retire"] !== undefined && directory === undefined)
     throw usage(command, "--retire needs BACKUP and DIR");
@@ -153,16 +159,6 @@ async function restoreFrom(input: CommandInput, backup: string, count: number | 
   );
 }
 
-/** Errors: MK_USAGE. */
-function countOf(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : validatePartCount(numberIn(text) || text, "--parts");
-}
-
-interface Source {
-  readonly directory: string;
-  readonly archived?: ArchivedMoment;
-}
-
 async function runRenewal(log: string, input: CommandInput): Promise<number> {
   const pausesEffects = shouldPauseEffects(input);
   const nodes = await renewAll(log, pausesEffects);
@@ -194,7 +190,8 @@ async function renewAll(log: string, pausesEffects: boolean): Promise<string[]> 
       ensureDirectory(disk, directory);
       const manifest = readManifest(disk, directory);
       if (manifest === null || !manifest.born) continue;
-      if (pausesEffects && manifest.backup === undefined) await new StoppedNode(ownedDatabase(found, each)).pauseAllEffects();
+      if (pausesEffects && manifest.backup === undefined)
+        await new StoppedNode(ownedDatabase(found, each)).pauseAllEffects();
       const renewed = { ...manifest, restoredAs: newIncarnation() };
       withLogErrors(() => writeManifest(disk, directory, renewed));
       await each.store();
@@ -209,7 +206,7 @@ async function renewAll(log: string, pausesEffects: boolean): Promise<string[]> 
 /** `found` has the log of each part. `count` is the number of parts that the node is to have. */
 async function restore(
   input: CommandInput,
-  found: readonly Source[],
+  found: readonly Omit<RestoreSource, "manifest">[],
   count = found.length,
   skipped: readonly string[] = [],
 ): Promise<number> {
@@ -247,14 +244,10 @@ async function restore(
 /** Errors: MK_PARTS_DIFFER. */
 function assertNotAPart(directory: string): void {
   const whole = readParts(dirname(directory));
-  if (whole !== undefined)
-    throw new MaceKenError(
-      "MK_PARTS_DIFFER",
-      `${directory} is within the directory of ${whole.name}, a node in parts`,
-      {
-        remedy: `All parts are restored together: name ${dirname(directory)}, with --keep-old PATH.`,
-      },
-    );
+  if (whole === undefined) return;
+  throw new MaceKenError("MK_PARTS_DIFFER", `${directory} is within the directory of ${whole.name}, a node in parts`, {
+    remedy: `All parts are restored together: name ${dirname(directory)}, with --keep-old PATH.`,
+  });
 }
 
 function restoreReadable(input: CommandInput, damaged: readonly RestoreSource[], count: number): Promise<Restored> {
@@ -268,7 +261,7 @@ function restoreReadable(input: CommandInput, damaged: readonly RestoreSource[],
 /** Plans the restore and, unless this is a dry run, writes it to DIR. The `sources` are locked. */
 async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[], count: number): Promise<Restored> {
   const { name } = sources[0]!.manifest;
-  const target = input.arguments["DIR"] === undefined ? undefined : restoreTarget(input, name, count);
+  const target = input.arguments["DIR"] === undefined ? undefined : RestoreTarget.of(input, name, count);
   const isCopy = count === sources.length && (count === 1 || input.values["retire"] !== undefined);
   const planRestore = isCopy ? planCopies : (await import("./restore-division.ts")).planDivision;
   const plan = await planRestore(input, sources, target, count);

@@ -27,19 +27,18 @@ const maxBodyLength = 64 * 1024;
 export class ImportClient {
   readonly #request: typeof request;
   readonly #agent: Agent;
-  readonly #host: string;
-  readonly #port: string;
+  readonly #address: { readonly host: string; readonly port: string };
   readonly #connectEvent: string;
   #isClosed = false;
 
   constructor({ protocol, hostname, port }: URL) {
     const isSecure = protocol === "https:";
     const http = isSecure ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
-    this.#host = hostname.replace(/^\[(.*)\]$/, "$1");
-    this.#port = port;
+    const host = hostname.replace(/^\[(.*)\]$/, "$1");
+    this.#address = { host, port };
     this.#request = http.request;
     // The certificate must be that of the URL's host, even if --header names another.
-    const options = { keepAlive: true, maxFreeSockets: Infinity, servername: isIP(this.#host) ? "" : this.#host };
+    const options = { keepAlive: true, maxFreeSockets: Infinity, servername: isIP(host) ? "" : host };
     this.#agent = new http.Agent(options);
     this.#connectEvent = isSecure ? "secureConnect" : "connect";
   }
@@ -59,15 +58,7 @@ export class ImportClient {
     const fail = (error: Error): void =>
       settle({ status: undefined, reason: failureText(error), mayHaveArrived: posted.isConnected });
     const headers = [...given, "content-length", String(Buffer.byteLength(text))];
-    const options = {
-      agent: this.#agent,
-      host: this.#host,
-      port: this.#port,
-      method: "POST",
-      path,
-      headers,
-      maxHeaderSize,
-    };
+    const options = { ...this.#address, agent: this.#agent, method: "POST", path, headers, maxHeaderSize };
     const sent = this.#request(options, (response) => {
       let body = "";
       response.setEncoding("utf8").on("data", (piece: string) => {

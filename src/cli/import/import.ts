@@ -4,7 +4,7 @@
  */
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { TextDecoder } from "node:util";
+import { TextDecoder } from "@exodus/bytes/encoding.js";
 import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
@@ -79,7 +79,7 @@ export const command: CommandSpec = {
     encoding: {
       type: "string",
       value: "NAME",
-      help: "the encoding of a file that is not Unicode, such as windows-1252",
+      help: "the encoding of a file without a byte order mark, if it is not UTF-8, such as windows-1252",
     },
     delimiter: {
       type: "string",
@@ -411,7 +411,6 @@ async function sendRows(
   // After a failed write the files may end in a torn line, which the next run drops.
   if (isFileError(failure?.error)) throw failure.error;
   refused.flush();
-  refused.close();
   facts.pid = undefined;
   if (failure === undefined) {
     facts.finishedAtMs = wallMs();

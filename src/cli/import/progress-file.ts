@@ -3,7 +3,7 @@
  * is logged before it is sent, and its answer before the next row for its URL is sent. So after a kill, only the rows that were in flight are
  * *uncertain*, and only they are sent twice (K10). Snapshots are synced, and the lines behind them are not.
  */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { wallMs } from "../../base/timers-node.ts";
@@ -184,13 +184,7 @@ export class ImportProgress {
     const uncertain = [...this.uncertain];
     const snapshot: Snapshot = { macekenImport: formatVersion, facts, counts, done, runs: this.#runs(), uncertain };
     this.close();
-    const file = openSync(`${path}.tmp`, "w");
-    try {
-      writeFileSync(file, `${JSON.stringify(snapshot)}\n`);
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
+    writeFileSync(`${path}.tmp`, `${JSON.stringify(snapshot)}\n`, { flush: true });
     retryWhileHeld(() => renameSync(`${path}.tmp`, path));
     if (this.#snapshotAtMs === 0) syncParent(path);
     this.#file = retryWhileHeld(() => openSync(path, "a"));

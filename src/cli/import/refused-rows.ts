@@ -3,16 +3,14 @@
  * back into the order of the file, and written in its format. That file gets no column for the reason, which would be sent with each row.
  */
 import {
-  closeSync,
+  appendFileSync,
   createReadStream,
   existsSync,
-  fstatSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, extname, join, resolve } from "node:path";
@@ -36,7 +34,6 @@ const batchLength = 64 * 1024;
 export class RefusedRows {
   readonly #progress: ImportProgress;
   readonly #path: string;
-  #file: number | undefined;
   #unwritten = "";
 
   constructor(progress: ImportProgress) {
@@ -47,17 +44,10 @@ export class RefusedRows {
   /** Drops the entries that the progress file does not count. Returns false if entries are missing. */
   recover(): boolean {
     const { counts } = this.#progress;
-    if (counts.refusedBytes === 0 || !existsSync(this.#path)) {
-      rmSync(this.#path, { force: true });
-      const isComplete = counts.refusedBytes === 0;
-      counts.refusedBytes = 0;
-      return isComplete;
-    }
-    const file = openSync(this.#path, "r+");
-    const isComplete = fstatSync(file).size >= counts.refusedBytes;
+    const isComplete = (statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) >= counts.refusedBytes;
     if (!isComplete) counts.refusedBytes = 0;
-    ftruncateSync(file, counts.refusedBytes);
-    closeSync(file);
+    if (counts.refusedBytes === 0) rmSync(this.#path, { force: true });
+    else truncateSync(this.#path, counts.refusedBytes);
     return isComplete;
   }
 
@@ -71,16 +61,9 @@ export class RefusedRows {
   /** Call this before the progress is written, so that it never counts a refusal that is lost. */
   flush(): void {
     if (this.#unwritten === "") return;
-    this.#file ??= openSync(this.#path, "a");
-    writeFileSync(this.#file, this.#unwritten);
-    fsyncSync(this.#file);
+    retryWhileHeld(() => appendFileSync(this.#path, this.#unwritten, { flush: true }));
     this.#progress.counts.refusedBytes += Buffer.byteLength(this.#unwritten);
     this.#unwritten = "";
-  }
-
-  close(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
-    this.#file = undefined;
   }
 
   /** In the order of the file. Only the rows of about one window of the sender are in memory. */
@@ -106,18 +89,16 @@ export class RefusedRows {
     const { refusedFile } = this.#progress.facts;
     if (refusedFile === undefined || !existsSync(this.#path)) return;
     const path = join(dirname(this.#progress.path), refusedFile);
-    const file = openSync(`${path}.tmp`, "w");
-    let text = source.head;
+    writeFileSync(`${path}.tmp`, source.head);
+    let text = "";
     for await (const refused of this.inOrder()) {
       await report(refused);
       text += source.format(refused.json);
       if (text.length < batchLength) continue;
-      writeFileSync(file, text);
+      appendFileSync(`${path}.tmp`, text);
       text = "";
     }
-    writeFileSync(file, text);
-    fsyncSync(file);
-    closeSync(file);
+    appendFileSync(`${path}.tmp`, text, { flush: true });
     retryWhileHeld(() => renameSync(`${path}.tmp`, path));
     rmSync(this.#path);
   }

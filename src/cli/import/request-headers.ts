@@ -1,7 +1,7 @@
 /** The headers of an import's requests, from the option --header. Errors never quote a value, because it may be a token. */
 import { readFileSync } from "node:fs";
+import { legacyHookDecode } from "@exodus/bytes/encoding.js";
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import { decodeSettings } from "../../node/running/line-ends.ts";
 
 const reserved = /^(?:accept|connection|content-\w+|expect|idempotency-key|maceken-session|transfer-encoding)$/;
 
@@ -14,7 +14,7 @@ export function importHeaders(given: readonly string[], { host }: URL): string[]
 
 function linesIn(path: string): string[] {
   try {
-    return decodeSettings(readFileSync(path))
+    return legacyHookDecode(readFileSync(path))
       .split(/\r?\n/)
       .filter((line) => line.trim() !== "");
   } catch (cause) {

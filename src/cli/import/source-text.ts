@@ -1,12 +1,14 @@
 /**
- * Reads the file of an import as text, in chunks. It finds the encoding, and turns every line end into `\n`. It never guesses
- * an 8-bit encoding, because a wrong guess would change names without an error.
+ * Reads the file of an import as text, in chunks. It turns every line end into `\n`. It never guesses an encoding, because a
+ * wrong guess would change names without an error. Node's own decoder is not used, because it misreads Korean and Chinese.
  */
 import { closeSync, constants, fstatSync, openSync, readSync, realpathSync } from "node:fs";
-import { TextDecoder } from "node:util";
+import { getBOMEncoding, TextDecoder } from "@exodus/bytes/encoding.js";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 
 const chunkBytes = 64 * 1024;
+const encodingRemedy =
+  "Save the file as UTF-8, or name its encoding, as in --encoding windows-1252 or --encoding utf-16le.";
 
 /** A node refuses a longer body. A longer row in a file usually comes from a quote that is not closed. */
 export const maxRowBytes = 16 * 1024 * 1024;
@@ -50,9 +52,12 @@ export class SourceText {
     const hex = start.toString("hex", 0, 8);
     const other = signatures.find(([signature]) => hex.startsWith(signature));
     if (other !== undefined) throw this.invalid(1, `the file is ${other[1]}`, "Save it as CSV or JSON, in UTF-8.");
-    const evident = evidentEncoding(start, hex);
-    this.encoding = evident ?? new TextDecoder(encoding).encoding;
-    this.needsMark = evident !== undefined || this.encoding !== "utf-8";
+    const marked = getBOMEncoding(start);
+    this.encoding = marked ?? new TextDecoder(encoding).encoding;
+    this.needsMark = marked !== null || this.encoding !== "utf-8";
+    // UTF-16 with only ASCII in it is valid in most other encodings.
+    if (/^[^\n]*\n?\0/.test(new TextDecoder(this.encoding).decode(start)))
+      throw this.invalid(1, `the text is not ${this.encoding.toUpperCase()}`, encodingRemedy);
   }
 
   /** Each call reads from the beginning. Errors: MK_IMPORT_INVALID, and MK_IMPORT_STOPPED if the file is written meanwhile. */
@@ -110,8 +115,7 @@ export class SourceText {
       line += countNewlines(withNewlines(text)) - Number(hadReturn && text.startsWith("\n"));
       hadReturn = text.endsWith("\r");
     }
-    const remedy = "Save the file as UTF-8, or name its encoding, as in --encoding windows-1252.";
-    return this.invalid(line, `the text is not ${this.encoding.toUpperCase()}`, remedy);
+    return this.invalid(line, `the text is not ${this.encoding.toUpperCase()}`, encodingRemedy);
   }
 }
 
@@ -122,18 +126,6 @@ function openFile(path: string): number {
   } catch (cause) {
     throw new MaceKenError("MK_FILE_NOT_FOUND", `${path} cannot be read: ${messageOf(cause)}`, { cause });
   }
-}
-
-/** UTF-16 without a byte order mark is recognised by the zeros beside its commas, digits and line ends. */
-function evidentEncoding(start: Buffer, hex: string): string | undefined {
-  if (hex.startsWith("efbbbf")) return "utf-8";
-  if (hex.startsWith("fffe")) return "utf-16le";
-  if (hex.startsWith("feff")) return "utf-16be";
-  const sample = start.subarray(0, 4_096);
-  const zeros = [0, 0];
-  for (const [at, byte] of sample.entries()) if (byte === 0) zeros[at % 2]!++;
-  if (Math.max(...zeros) <= sample.length / 16) return undefined;
-  return zeros[1]! > zeros[0]! ? "utf-16le" : "utf-16be";
 }
 
 function withNewlines(text: string): string {

@@ -4,12 +4,14 @@
  */
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
 import { callControl, untilReached } from "../../node/operators/control-socket.ts";
 import { sendChecked } from "../../node/operators/release-check.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
+import { livingParent } from "../../log/disk/parent-file-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireDirectory, readDirectory } from "../../observe/log/read-directory.ts";
 import type { LogLocation, StoppedNode } from "../../node/stopped-node.ts";
@@ -92,6 +94,10 @@ export function runningField(running: boolean): { readonly running?: false } {
   return running ? {} : { running };
 }
 
+/** How long a command waits for a parent to restart its child. */
+const restartTimeoutMs = 30_000;
+const restartPollMs = 100;
+
 /**
  * Carries out commands that change something: the running node does, one after the other. On a node that does not run,
  * either all of them are done or none. Errors: MK_NODE_SILENT, those of `Order`, and those of a start.
@@ -101,12 +107,19 @@ export async function operate<T>(path: string, action: (order: SendOrder) => Pro
   let stopped: StoppedNode | undefined;
   let remote: Send | undefined;
   const order = async (request: ControlRequest): Promise<unknown> => {
+    const untilMs = performance.now() + restartTimeoutMs;
     while (stopped === undefined) {
       if (remote !== undefined) return remote(request);
       const { answer, holder } = await reach(directory, request).catch((error: unknown) => {
         throw asUnknown(error, request);
       });
       if (answer !== undefined) return answer;
+      // A parent's child may take a while to start. It is asked next.
+      const hasParent = (await livingParent(directory)) !== undefined;
+      if (hasParent && performance.now() < untilMs && foreignOwner(directory) === undefined) {
+        await delay(restartPollMs);
+        continue;
+      }
       if (holder !== undefined) throw unreachableError(holder, path, directory);
       const copied = copiedLogs.get(directory);
       try {
@@ -115,6 +128,7 @@ export async function operate<T>(path: string, action: (order: SendOrder) => Pro
         if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
         // Without a database, a process has just begun to use the directory, and is asked next.
         if (copied !== undefined) remote = throughDatabase(copied.url, copied.node, error);
+        else if (hasParent) throw error;
       }
     }
     return stopped.answer(request);

@@ -204,6 +204,7 @@ export class DirectoryParent {
   }
 
   async #takenOver(given: () => Promise<void>): Promise<void> {
+    for (const processes of this.#host.generations) processes.endSpare();
     await this.#release();
     for (const processes of [...this.#host.generations])
       await processes.until(() => processes.slots.every(({ run }) => run === undefined));

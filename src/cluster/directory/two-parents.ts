@@ -8,12 +8,15 @@ import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
-import { connectWithHandles, ReceivingChannel, SendingChannel } from "../../node/handover/handle-channel.ts";
+import {
+  askWithHandles,
+  ReceivingChannel,
+  SendingChannel,
+  takeOverFailed,
+} from "../../node/handover/handle-channel.ts";
 import { oldProcessTooOld } from "../../node/handover/conversation.ts";
 import { failedAfterTakeOver } from "../../node/handover/new-process.ts";
 import {
-  controlLine,
-  controlPaths,
   type ControlSocket,
   Conversation,
   errorOfNode,
@@ -27,7 +30,6 @@ import type { Launch } from "../parts/launch.ts";
 import { childProtocol } from "../parts/part-messages.ts";
 import type { SharedPorts } from "../parts/shared-ports.ts";
 import type { OldVersion } from "./directory-deployment.ts";
-import { canPassSockets } from "../../system/processes.ts";
 
 const command = "take over parts";
 /**
@@ -83,7 +85,7 @@ export function awaitNewParent(directory: string, old: OldParent): Promise<Contr
       throw new MaceKenError("MK_USAGE", `the node in ${directory} is in parts, and this command does not know that`, {
         remedy: "Use the version of maceken that runs the node.",
       });
-    if (isBusy) throw failed("another process is taking it over");
+    if (isBusy) throw takeOverFailed("another process is taking it over");
     isBusy = true;
     return new Conversation((socket) => void handOver(directory, socket, old).then(() => (isBusy = false)));
   });
@@ -136,18 +138,9 @@ export class FormerParent implements OldVersion {
 
   /** Returns undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_RELEASE_TOO_OLD, MK_USAGE. */
   static async reach(directory: string, ports: SharedPorts): Promise<FormerParent | undefined> {
-    if (!canPassSockets())
-      throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
-        remedy: "Start with `--wait`, and then stop the old process.",
-      });
     const attempt = async (): Promise<FormerParent | undefined> => {
-      for (const path of controlPaths(directory)) {
-        const socket = await connectWithHandles(path);
-        if (socket === undefined) continue;
-        socket.write(controlLine(directory, { command }));
-        return new FormerParent(socket, ports).#awaitPorts();
-      }
-      return undefined;
+      const socket = await askWithHandles(directory, command);
+      return socket && new FormerParent(socket, ports).#awaitPorts();
     };
     return (await untilReached(directory, attempt)).answer;
   }
@@ -179,7 +172,7 @@ export class FormerParent implements OldVersion {
     while (this.#addresses === undefined) {
       if (this.#refusal !== undefined) throw this.#refusal;
       if (!this.#channel.isOpen) return undefined;
-      if (performance.now() > untilMs) throw failed("the process that runs it does not answer");
+      if (performance.now() > untilMs) throw takeOverFailed("the process that runs it does not answer");
       await this.#channel.news(answerTimeoutMs);
     }
     return this;
@@ -235,8 +228,4 @@ export class FormerParent implements OldVersion {
     this.#channel.send({ say: "leaving" });
     await this.#channel.end();
   }
-}
-
-function failed(why: string): MaceKenError {
-  return new MaceKenError("MK_TAKE_OVER_FAILED", `the node could not be taken over: ${why}`);
 }

@@ -74,7 +74,7 @@ export class Deployer {
 
   #abort(steps: readonly DeploymentStep[]): void {
     if (steps.length === 0) return;
-    this.#processes.onNote({ level: "warn", message: `the deployment is tried again: ${steps[0]!.reason}` });
+    this.#processes.host.onNote({ level: "warn", message: `the deployment is tried again: ${steps[0]!.reason}` });
     for (const { index } of steps) {
       const slot = this.#processes.slots[index]!;
       slot.run!.isOverdue = this.#isOverdue;
@@ -89,12 +89,12 @@ export class Deployer {
       this.#noted.add("held");
       const remedy = "Send SIGUSR2 to the process that has --hold to go on, or stop the new version to abort.";
       const message = `${deployment} has been tried on all parts, and is held back: no part has changed`;
-      this.#processes.onNote({ level: "info", message, fields: { remedy, pid: process.pid } });
+      this.#processes.host.onNote({ level: "info", message, fields: { remedy, pid: process.pid } });
     } else if (loading.length > 0 && performance.now() - this.#startedMs > slowLoadMs && !this.#noted.has("slow")) {
       this.#noted.add("slow");
       const which = `${loading.length === 1 ? "part" : "parts"} ${loading.join(", ")}`;
       const message = `${deployment} waits for ${which} to load: no part has changed, and a stop aborts it`;
-      this.#processes.onNote({ level: "info", message });
+      this.#processes.host.onNote({ level: "info", message });
     }
   }
 }

@@ -1,8 +1,8 @@
 /**
  * The text of the program's own modules, as it was when the node started. An operator may copy another version over them.
- * A part that starts again then loads this text, so that it runs the same code as the others. Packages and JSON files are not kept.
+ * Every later child and spare loads this text, so that only a deployment changes the code. Packages and JSON files are not kept.
  */
-import { readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
@@ -10,6 +10,12 @@ import type { Launch } from "./launch.ts";
 
 /** The text of each module, by its path. */
 export type KeptSources = Readonly<Record<string, string>>;
+
+/** A link in the path may be pointed at another release later. */
+export function realFile({ file, runtime }: Launch): string {
+  const path = resolve(runtime?.cwd ?? "", file);
+  return existsSync(path) && realpathSync(path) !== path ? realpathSync(path) : file;
+}
 
 /** Reads the program's modules. The result is empty if the files cannot be read. */
 export function keepSources({ file, runtime }: Launch): KeptSources {

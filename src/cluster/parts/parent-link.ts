@@ -59,6 +59,11 @@ export function takeOrder(): ChildOrder {
   return order;
 }
 
+/** They are the parent's first message. Listen for the others before you wait for them. */
+export function sourcesFromParent(): Promise<KeptSources> {
+  return new Promise((resolve) => process.once("message", ({ sources }: { sources: KeptSources }) => resolve(sources)));
+}
+
 type OfferedConnection = Extract<ToChild, { say: "connection" }>;
 
 /** See node/effects/effect-grace.ts. */
@@ -73,10 +78,7 @@ export class ParentLink {
   readonly stopping: Promise<undefined>;
   /** Undefined unless this process takes part in a deployment. */
   readonly gate: ParentGate | undefined;
-  /** Undefined if this process is to load the files as they are. */
-  readonly keptSources: Promise<KeptSources> | undefined;
   readonly #order: RunOrder;
-  #gotSources: ((sources: KeptSources) => void) | undefined;
   /** One callback for each returned connection that the parent has not acknowledged yet. */
   readonly #received: (() => void)[] = [];
   #stop!: (why: undefined) => void;
@@ -95,8 +97,8 @@ export class ParentLink {
     this.#order = order;
     this.stopping = new Promise((resolve) => (this.#stop = resolve));
     this.gate = order.deploys ? new ParentGate() : undefined;
-    if (order.usesKeptSources) this.keptSources = new Promise((resolve) => (this.#gotSources = resolve));
     useParentPorts({
+      name: order.parentName,
       addresses: order.addresses,
       served: (http) => {
         this.#http = http;
@@ -150,8 +152,6 @@ export class ParentLink {
         return this.#confirm?.(message.isConfirmed);
       case "received":
         return this.#received.shift()?.();
-      case "sources":
-        return this.#gotSources?.(message.sources);
       case "settle":
         if (this.#effectGrace === undefined) return this.gate?.allowSettling();
         return void this.#effectGrace.settleForStop().then(() => sendToParent({ say: "settled" }));

@@ -6,13 +6,13 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
-import type { HttpPort } from "../../node/server/node-http.ts";
 import type { SocketHandle } from "../../node/server/socket-internals.ts";
 import { Supervisor } from "../process/supervisor.ts";
 import { remedyWhileMixed } from "../rules/mixed-versions.ts";
 import { type PartEnd, restartsPart } from "../rules/restart-rules.ts";
 import type { ChildListener, PartChild, PartChildEnd } from "./part-child.ts";
 import { errorOfRefusal, type FromChild, type ReadyPart } from "./part-messages.ts";
+import type { PartsHost } from "./part-processes.ts";
 
 /** The backoff is reset when a process has been the owner for `steadyMs`. */
 const minBackoffMs = 50;
@@ -40,14 +40,11 @@ export interface HowToStart {
   readonly takeBack?: boolean | undefined;
   /** The process takes part in a deployment, and waits for `open` and `commit`. */
   readonly deploys?: boolean;
-  /** Whether the process loads the modules as they were at the node's start (kept-sources.ts). */
-  readonly usesKeptSources?: boolean;
 }
 
 export interface PartRun {
   readonly child: PartChild;
   readonly startedMs: number;
-  readonly usesKeptSources: boolean;
   state: Exclude<ProcessState, "none">;
   stage: DeploymentStage;
   /** Whether the process has taken the log in a deployment. The stage "committed" does not say so, because standbys reach it too. */
@@ -79,6 +76,7 @@ export interface PartFailure {
 /** What a slot needs from the set of all parts (part-processes.ts). */
 export interface SlotOwner {
   readonly count: number;
+  readonly host: Pick<PartsHost, "isReplaced" | "onNote" | "returned">;
   readonly isLeaving: boolean;
   readonly hasSpare: boolean;
   /** The remedy for a refusal while the parts have different versions. */
@@ -88,11 +86,9 @@ export interface SlotOwner {
   launch(index: number, how: HowToStart, listener: ChildListener): PartChild;
   circumstances(exitCode: number): Pick<PartEnd, "blames" | "mayGiveUp" | "hasWorked">;
   onMessage(index: number, message: FromChild): void;
-  returned(port: HttpPort, handle: SocketHandle): void;
   /** Called when the data of the part have a higher version than this parent's. */
   outdated(index: number): void;
   giveUp(failure: PartFailure): void;
-  onNote(note: Note): void;
   changed(): void;
 }
 
@@ -104,8 +100,6 @@ export class PartSlot {
   readonly #supervisor: Supervisor<PartRun, PartChildEnd>;
   #how: HowToStart = {};
   #deploymentFailures = 0;
-  /** Whether the next process loads the files although they have changed. */
-  #triesFiles = false;
   /** The notes that were printed since the part last ran. They are not repeated. */
   readonly #noted = new Set<string>();
 
@@ -210,21 +204,20 @@ export class PartSlot {
 
   #launch(onEnd: (end: PartChildEnd) => void): PartRun {
     const onMessage = (message: FromChild, handle?: SocketHandle): void => this.#onMessage(run, message, handle);
-    const usesKeptSources = !this.#triesFiles && this.#owner.haveFilesChanged();
-    if (usesKeptSources) {
+    if (this.#owner.haveFilesChanged()) {
       const message = `the program's files have changed, so ${this.title} starts with the code that the node was started with`;
       this.#noteOnce({ level: "warn", code: "MK_FILES_CHANGED", message, fields: { remedy: keptSourcesRemedy } });
     }
-    const child = this.#owner.launch(this.index, { ...this.#how, usesKeptSources }, { onMessage, onEnd });
+    const child = this.#owner.launch(this.index, this.#how, { onMessage, onEnd });
     const startedMs = performance.now();
-    const run: PartRun = { child, startedMs, usesKeptSources, state: "starting", stage: "loading", rehearsedMs: 0 };
+    const run: PartRun = { child, startedMs, state: "starting", stage: "loading", rehearsedMs: 0 };
     return run;
   }
 
   #onMessage(run: PartRun, message: FromChild, handle: SocketHandle | undefined): void {
     if (message.say === "returned") {
       run.child.send({ say: "received" });
-      if (handle !== undefined) this.#owner.returned(message.port, handle);
+      if (handle !== undefined) this.#owner.host.returned(message.port, handle);
     } else if (message.say === "closed") run.closed?.();
     else if (message.say === "settled" && run.settled !== undefined) run.settled();
     else if (message.say === "signalled") setTimeout(() => this.#signalled(run), ownSignalMs);
@@ -249,7 +242,7 @@ export class PartSlot {
         if (run.state !== "owning") run.state = message.isClose ? "following" : "starting";
         break;
       case "ready":
-        if (this.#noted.size > 0) this.#owner.onNote({ level: "info", message: `${this.title} has started` });
+        if (this.#noted.size > 0) this.#owner.host.onNote({ level: "info", message: `${this.title} has started` });
         this.#noted.clear();
         this.#how = {};
         run.ready = message.part;
@@ -264,11 +257,16 @@ export class PartSlot {
 
   #signalled(run: PartRun): void {
     if (this.run !== run || run.state === "stopping" || this.#owner.isLeaving) return;
-    this.#owner.onNote({ level: "info", message: `${this.title} has got a signal to stop: it starts again` });
+    this.#owner.host.onNote({ level: "info", message: `${this.title} has got a signal to stop: it starts again` });
     void this.restart();
   }
 
   #delayAfter(run: PartRun, end: PartChildEnd, usualMs: number): number | "never" {
+    if (this.#owner.host.isReplaced()) {
+      // With this exit code, the process has reported that its successor has failed.
+      if (end.refusal === undefined && end.code > 0 && end.code < 128) this.#owner.giveUp({ code: end.code });
+      return "never";
+    }
     const wasSteady = run.ready !== undefined && performance.now() - run.startedMs > steadyMs;
     if (wasSteady) this.#supervisor.resetBackoff();
     if (run.state === "stopping" && run.isOverdue !== true) return 0;
@@ -287,9 +285,7 @@ export class PartSlot {
       return "never";
     }
     if (refusal?.code === "MK_VERSION_LOWER") this.#owner.outdated(this.index);
-    // The kept text may not fit the packages any more, while the files still have the right version.
-    this.#triesFiles = refusal !== undefined && run.usesKeptSources;
-    const maxMs = refusal?.code === "MK_FILES_CHANGED" ? maxWrongFilesBackoffMs : maxBackoffMs;
+    const maxMs = refusal !== undefined && this.#owner.haveFilesChanged() ? maxWrongFilesBackoffMs : maxBackoffMs;
     const delayMs = this.#owner.hasSpare ? 0 : Math.min(wasSteady ? minBackoffMs : usualMs, maxMs);
     this.#noteRestart({ how, refusal }, delayMs);
     return delayMs;
@@ -317,14 +313,14 @@ export class PartSlot {
     if (refusal === undefined) {
       const when = delayMs < 1000 ? "" : ` in ${Math.round(delayMs / 1000)} s`;
       const next = delayMs === 0 ? "the spare process takes its place" : `it starts again${when}`;
-      return this.#owner.onNote({ level: "warn", message: `${this.title} ${how}: ${next}` });
+      return this.#owner.host.onNote({ level: "warn", message: `${this.title} ${how}: ${next}` });
     }
     const message = `${this.title} did not start: ${refusal.message}: it is tried again every few seconds`;
     this.#noteOnce({ level: "warn", code: refusal.code, message, fields: { remedy: this.#remedyFor(refusal) } });
   }
 
   #noteOnce(note: Note): void {
-    if (!this.#noted.has(note.message)) this.#owner.onNote(note);
+    if (!this.#noted.has(note.message)) this.#owner.host.onNote(note);
     this.#noted.add(note.message);
   }
 }

@@ -7,7 +7,7 @@ import type { RunOrder, ToChild } from "./part-messages.ts";
 
 const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 
-/** In the spare process. The process ends if the parent says anything but "run", or is gone. */
+/** In the spare process. The process ends if the parent says anything but "sources" and "run", or is gone. */
 export class SpareOfParent implements SpareRole {
   readonly promoted: Promise<RunOrder>;
   isPromoted = false;
@@ -19,13 +19,16 @@ export class SpareOfParent implements SpareRole {
     for (const signal of signals) process.on(signal, ignore);
     whenParentEnds(() => this.isPromoted || process.exit());
     this.promoted = new Promise((resolve) => {
-      process.once("message", (message: ToChild) => {
+      const onMessage = (message: ToChild): void => {
+        if (message.say === "sources") return;
         if (message.say !== "run") process.exit();
+        process.off("message", onMessage);
         for (const signal of signals) process.off(signal, ignore);
         this.isPromoted = true;
         resolve(message.order);
         this.#wake();
-      });
+      };
+      process.on("message", onMessage);
     });
   }
 

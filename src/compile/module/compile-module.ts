@@ -17,7 +17,7 @@ import type { Decorators } from "../text/decorators.ts";
 import { Edits } from "../text/edits.ts";
 import { Lines } from "../text/lines.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
-import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
+import { notUtf8, replacement } from "../text/source-encoding.ts";
 import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
 import { warningText } from "../text/warnings.ts";
 import { mayHaveServices, readParameterTypes, typedModuleOf, typesByClass } from "../types/parameter-types.ts";
@@ -118,7 +118,6 @@ export function compileModule({
   layerModule,
 }: CompileInput): CompiledModule {
   const text = code.charCodeAt(0) === 0xfeff ? code.slice(1) : code;
-  refuseUtf16(filename, text);
   if (isMisread && looksBinary(text, filename)) throw notUtf8(filename);
   const isSource = isTypeScript(filename) && !typesGone;
   if (!isSource && text.includes(barrierName) && compiledBefore.test(text)) return { code: text, map: null };

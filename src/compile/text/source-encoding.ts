@@ -9,25 +9,10 @@ import { withoutStack } from "./compile-error.ts";
 /** The character that a decoder puts in place of bytes that are not valid UTF-8. */
 export const replacement = "\ufffd";
 
-/** Throws MK_COMPILE_FAILED for UTF-16, in which every other byte of a program is zero. */
-export function refuseUtf16(filename: string, text: string): void {
-  if (!text.includes("\0")) return;
-  const beginning = text.slice(0, 1000);
-  const zeros = beginning.split("\0").length - 1;
-  if (zeros < beginning.length / 4) return;
-  throw encodingError(
-    filename,
-    "the file is saved as UTF-16",
-    "Save it as UTF-8. PowerShell's > writes UTF-16: use Out-File -Encoding utf8 there.",
-  );
-}
-
 /** The error for a text that cannot be compiled because characters were lost. */
 export function notUtf8(filename: string, line?: number): MaceKenError {
-  return encodingError(filename, "the file is not saved as UTF-8", "Save it as UTF-8.", line);
-}
-
-function encodingError(filename: string, problem: string, remedy: string, line?: number): MaceKenError {
+  const problem = "the file is not saved as UTF-8";
+  const remedy = "Save it as UTF-8. PowerShell's > writes UTF-16: use Out-File -Encoding utf8 there.";
   const place = line === undefined ? filename : `${filename}:${line}`;
   const details = { file: filename, line: line ?? 1, column: 1, problem };
   return withoutStack(new MaceKenError("MK_COMPILE_FAILED", `${place}: ${problem}`, { remedy, details }));

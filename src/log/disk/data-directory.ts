@@ -26,6 +26,8 @@ const probeName = "maceken.probe";
 export const ownerName = "maceken.owner";
 /** The file in which a node writes the address of its control socket (node/operators/control-socket.ts). */
 export const controlFileName = "maceken.control";
+/** See parent-file-node.ts. */
+export const parentFileName = "maceken.parent";
 /** A directory with this file is not a data directory: it holds one for each part of a node (node/discovery/parts-directory.ts). */
 export const partsName = "maceken.parts";
 /** In the working copy of a log in a database: says during which run of the machine its files were written. */
@@ -34,7 +36,7 @@ export const bootName = "maceken.boot";
  * Files that a directory may contain and still count as empty: those that we create first, and those that file systems
  * put at their root.
  */
-const allowedWhenEmpty = new Set([temporaryName, probeName, ownerName, bootName, ".gitignore", "lost+found"]);
+const allowedWhenEmpty = [temporaryName, probeName, ownerName, parentFileName, bootName, ".gitignore", "lost+found"];
 /** Sockets of processes that use the directory, or used it when they were killed (shared-lock-node.ts). */
 export const lockFilePattern = /^maceken\.lock-(\d+)-(\d+)-[a-z0-9]+(\.new)?$/;
 
@@ -187,7 +189,9 @@ export function refuseForeignFiles(
   if (names.includes(unfinishedName)) throw unfinishedCopyError(path);
   const log = names.find(isLogFile);
   if (log !== undefined) throw damaged(manifestName, 0, `it is missing, but ${log} is there`);
-  const foreign = names.filter((name) => !allowedWhenEmpty.has(name) && !isLockFile(name) && !alsoOurs.includes(name));
+  const foreign = names.filter(
+    (name) => !allowedWhenEmpty.includes(name) && !isLockFile(name) && !alsoOurs.includes(name),
+  );
   if (foreign.length === 0) return;
   const some = foreign.slice(0, 3).join(", ") + (foreign.length > 3 ? ", …" : "");
   throw new MaceKenError(

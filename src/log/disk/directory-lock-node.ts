@@ -11,6 +11,7 @@ import type { LockOwner } from "./data-directory.ts";
 import { remedyFor } from "./log-error.ts";
 import { hasMachineLockOwner, takeMachineLock } from "./machine-lock-node.ts";
 import { writeAnnouncement, announcedBy, replaceAnnouncement, withdrawAnnouncement } from "./owner-file-node.ts";
+import { livingParent } from "./parent-file-node.ts";
 import { namedOwner, sharedLockOwner, takeSharedLock, type SharedLock } from "./shared-lock-node.ts";
 
 export interface DirectoryLock {
@@ -30,6 +31,7 @@ export interface DirectoryLock {
  * file in the directory when it is killed.
  */
 export async function lockDirectory(directory: string, as: "node" | "tool" = "tool"): Promise<DirectoryLock> {
+  if (as === "tool") await requireNoParent(directory);
   const machine = await takeMachineLock(directory).catch((error: unknown) => {
     throw unusable(directory, error);
   });
@@ -52,6 +54,11 @@ export async function lockDirectory(directory: string, as: "node" | "tool" = "to
       return machine.release();
     },
   };
+}
+
+/** For `catch`: throws every error but that of a lock which another process has. */
+export function unlessLocked(error: unknown): undefined {
+  if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
 }
 
 async function sharedLockFor(user: "node" | "tool", directory: string): Promise<SharedLock | LockOwner> {
@@ -88,6 +95,13 @@ export function ownerByFiles(directory: string): LockOwner {
 export async function requireUnlocked(directory: string): Promise<void> {
   const owner = await lockOwner(directory);
   if (owner !== undefined) throw locked(directory, owner);
+  await requireNoParent(directory);
+}
+
+/** For commands, which must not take a directory between two children of a parent. Errors: MK_DIRECTORY_LOCKED. */
+export async function requireNoParent(directory: string): Promise<void> {
+  const parent = await livingParent(directory);
+  if (parent !== undefined) throw locked(directory, parent);
 }
 
 function locked(directory: string, owner: LockOwner): MaceKenError {

@@ -86,10 +86,14 @@ interface LockAddresses {
   readonly ofOwner?: string;
 }
 
-/** Throws the system's error if there is no such directory. */
-function addressesOf(directory: string): LockAddresses {
+/** The same for every path to the directory. Throws the system's error if there is none. */
+export function idOfDirectory(directory: string): string {
   const { dev, ino } = statSync(directory, { bigint: true });
-  const name = `maceken-${dev}-${ino}`;
+  return `${dev}-${ino}`;
+}
+
+function addressesOf(directory: string): LockAddresses {
+  const name = `maceken-${idOfDirectory(directory)}`;
   const withoutFile = addressWithoutFile(name);
   if (withoutFile !== undefined) return { own: withoutFile, isFile: false };
   const own = join(tmpdir(), `${name}.lock`);

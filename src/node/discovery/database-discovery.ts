@@ -80,7 +80,7 @@ const loopbackRemedy =
   "Start both with --listen 0.0.0.0:PORT, or with --listen [::]:PORT if the machines have only IPv6. Without --listen, a node that reaches its database through a local socket or pooler listens only on loopback.";
 
 export interface DatabaseDiscoveryOptions {
-  readonly log: Pick<OwnedLog, "found" | "owner" | "whenPlaced">;
+  readonly log: Pick<OwnedLog, "found" | "owner" | "listeners">;
   /** The peers that have no address, each with the key that it was given, if any. */
   readonly sought: ReadonlyMap<string, string | undefined>;
   readonly part: NodePart | undefined;
@@ -141,9 +141,9 @@ export class DatabaseDiscovery implements Discovery {
     const { log, sought } = this.#options;
     this.#own = own;
     this.#moved = moved;
-    log.whenPlaced((node) => {
+    log.listeners.placed = (node) => {
       if (node === undefined || sought.has(node)) void this.#refresh();
-    });
+    };
     void this.#refresh();
   }
 

@@ -4,7 +4,10 @@
  * with the message "received". The channel needs POSIX, and interprets no other message.
  */
 import type { Socket } from "node:net";
+import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { canPassSockets } from "../../system/processes.ts";
+import { controlLine, controlPaths } from "../operators/control-socket.ts";
 import { LineChannel } from "./line-channel.ts";
 import {
   createHandleReceiver,
@@ -23,7 +26,7 @@ type Carrying<Message> = Message & { readonly sent?: true };
 
 /** The side of the new process. */
 export class ReceivingChannel<Sent extends object, Received extends object> extends LineChannel<Sent, Received> {
-  /** `socket` comes from `connectWithHandles`. A handle is missing if this process has no descriptor left for it. */
+  /** `socket` comes from `askWithHandles`. A handle is missing if this process has no descriptor left for it. */
   constructor(socket: Socket, onMessage: (message: Received, handle: SocketHandle | undefined) => void) {
     const arrived: SocketHandle[] = [];
     super(socket, (message: Carrying<Received>) => onMessage(message, message.sent ? arrived.shift() : undefined));
@@ -89,11 +92,24 @@ export class SendingChannel<Sent extends object, Received extends object> extend
   }
 }
 
-/** Connects to a socket of this machine. Returns undefined if no process listens there. */
-export function connectWithHandles(path: string): Promise<Socket | undefined> {
-  const socket = createHandleReceiver(path);
-  return new Promise((resolve) => {
-    socket.once("error", () => resolve(undefined));
-    socket.connect(path, () => resolve(socket));
-  });
+/** Sends the command to the process that has the directory. Returns undefined if none listens. Errors: MK_USAGE. */
+export async function askWithHandles(directory: string, command: string): Promise<Socket | undefined> {
+  if (!canPassSockets())
+    throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
+      remedy: "Start with `--wait`, and then stop the old process.",
+    });
+  for (const path of controlPaths(directory)) {
+    const socket = createHandleReceiver(path);
+    const isConnected = await new Promise((resolve) =>
+      socket.once("error", () => resolve(false)).connect(path, () => resolve(true)),
+    );
+    if (!isConnected) continue;
+    socket.write(controlLine(directory, { command }));
+    return socket;
+  }
+  return undefined;
+}
+
+export function takeOverFailed(why: string): MaceKenError {
+  return new MaceKenError("MK_TAKE_OVER_FAILED", `the node could not be taken over: ${why}`);
 }

@@ -40,7 +40,7 @@ const caughtUpMs = 2_000;
 const awayMs = 2_000;
 /** The owner is asked again only after this time, because it needs a while to stop. */
 const betweenAsksMs = 5_000;
-/** An owner that has not connected within this time cannot be asked to settle its effects. */
+/** The time that an owner gets for connecting, beyond its longest turn. */
 const connectTimeoutMs = 5_000;
 /** How often the operator is told how much a long start has fetched. */
 const betweenNotesMs = 10_000;
@@ -56,6 +56,8 @@ export interface StandbyOptions {
    * the owner is lost.
    */
   readonly asks: boolean;
+  /** How long a turn may keep the owner from connecting. */
+  readonly maxTurnMs: number;
   /** Whether to answer messages that only read. */
   readonly reads: boolean;
   readonly signal: { readonly aborted: boolean } | undefined;
@@ -249,14 +251,14 @@ export class Standby implements Predecessor {
     if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
       throw inUse(found.node, found.url, this.#owner);
     if (isOther && asks && seen?.hasStirred === true && line?.isOpen !== true) await this.#ask(seen, line);
-    if (seen !== undefined) this.#skipSettlingIfUnreachable(line, isOther && asks);
+    if (seen !== undefined) this.#skipSettlingIfUnreachable(line, isOther && asks && seen.free === undefined);
     await (line?.pause(pollMs) ?? this.#ports.delay(pollMs));
     return false;
   }
 
-  /** An owner is asked only after its next heartbeat, so it gets time for that and for connecting. */
-  #skipSettlingIfUnreachable(line: OwnerLine | undefined, asksOwner: boolean): void {
-    const { gate } = this.#options;
+  /** A busy owner cannot be told from one that cannot connect. The latter settles its effects when it stops. */
+  #skipSettlingIfUnreachable(line: OwnerLine | undefined, expectsOwner: boolean): void {
+    const { gate, maxTurnMs } = this.#options;
     if (gate?.maySettle !== true || line?.isOpen === true) {
       this.#unconnectedSinceMs = Infinity;
       return;
@@ -264,7 +266,7 @@ export class Standby implements Predecessor {
     const nowMs = this.#ports.nowMs();
     this.#unconnectedSinceMs = Math.min(this.#unconnectedSinceMs, nowMs);
     const waitedMs = nowMs - Math.max(this.#unconnectedSinceMs, this.#asked.atMs);
-    if (!asksOwner || waitedMs >= connectTimeoutMs) gate.settled();
+    if (!expectsOwner || waitedMs >= connectTimeoutMs + (line === undefined ? 0 : maxTurnMs)) gate.settled();
   }
 
   async #ask(seen: OwnerSeen, line: OwnerLine | undefined): Promise<void> {
@@ -366,9 +368,6 @@ export class Standby implements Predecessor {
   }
 
   // ---- when the log belongs to this process
-
-  /** No port is inherited, because the other process keeps its own. */
-  addressOf(): undefined {}
 
   async begun(_: unknown, addresses: HttpAddresses, node: RequestTaker): Promise<void> {
     this.#options.line?.begun(addresses, node);

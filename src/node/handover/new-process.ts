@@ -45,11 +45,11 @@ export interface TakenNode {
 
 export interface Predecessor {
   /** The times of this node's recent handovers, including this one, in ms since 1970. */
-  readonly takenOver: readonly number[];
+  readonly takenOver?: readonly number[];
   /** The time from the request that the other process end to the first record of this one. Undefined without such a handover. */
-  readonly handOverMs: number | undefined;
+  readonly handOverMs?: number | undefined;
   /** Whether the other process is still there, and may send requests or wait for answers. */
-  readonly isConnected: boolean;
+  readonly isConnected?: boolean;
   /** Why requests are refused while this process waits. */
   readonly unavailableReason?: string;
   /** Whether this process answers messages that only read while it waits. */
@@ -66,19 +66,19 @@ export interface Predecessor {
   /** Loads the node, and resolves when it belongs to this process. Errors: those of a start. */
   take(node: Successor): Promise<TakenNode>;
   /** Returns the other process's address for this port, if this process will inherit it. */
-  addressOf(port: HttpPort, wanted: HostPort): HttpAddresses[HttpPort];
+  addressOf?(port: HttpPort, wanted: HostPort): HttpAddresses[HttpPort];
   /**
    * Called when the first record is durable. `addresses` is where this process answers requests. `node` gets the
    * requests that the other process has left.
    */
-  begun(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void>;
+  begun?(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void>;
   /** Answers a request that came to the other process, where its client may still be waiting. */
-  answer(request: number, outcome: Outcome<unknown>): void;
+  answer?(request: number, outcome: Outcome<unknown>): void;
   /**
    * If the node has not begun here, the other process continues. This resolves when it does, so that the next start
    * finds it.
    */
-  close(): Promise<void>;
+  close?(): Promise<void>;
 }
 
 /** The error of an old process that cannot go on, because the new one has written to the log before it died. */

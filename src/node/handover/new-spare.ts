@@ -17,9 +17,6 @@ import { type Predecessor, StartAgain, type Successor, type TakenNode } from "./
 const pollMs = 50;
 
 export class FollowingSpare implements Predecessor {
-  readonly takenOver = [];
-  readonly handOverMs = undefined;
-  readonly isConnected = false;
   readonly #directory: string;
   readonly #role: SpareRole;
   readonly #takeLock: () => Promise<void>;
@@ -74,12 +71,4 @@ export class FollowingSpare implements Predecessor {
       ports,
     );
   }
-
-  addressOf(): undefined {}
-
-  async begun(): Promise<void> {}
-
-  answer(): void {}
-
-  async close(): Promise<void> {}
 }

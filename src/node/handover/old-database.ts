@@ -86,16 +86,10 @@ class NewProcessElsewhere implements NewProcess {
     return { services: { ...services, host: unspecified.has(services.host) ? this.#host : services.host } };
   }
 
-  /** Nothing has to be killed: this process claims the log again, which fences the other one. */
-  async end(): Promise<void> {}
-
   /** A process that stops says "leaving". */
   async hasFailed(): Promise<boolean> {
     return true;
   }
-
-  /** Listeners cannot move to another machine. */
-  async shareListeners(): Promise<void> {}
 
   async serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
     if (http === undefined) return;

@@ -79,7 +79,7 @@ export interface OldNode {
   readonly isFollowable: boolean;
   readonly storage: {
     readonly log: OwnedLog | undefined;
-    readonly old?: { readonly isConnected: boolean } | undefined;
+    readonly old?: { readonly isConnected?: boolean } | undefined;
   };
   readonly server: ProgramServer | undefined;
   readonly takenOver: number[];
@@ -104,15 +104,15 @@ export interface NewProcess {
   /** Makes the log short enough for the new process to read. */
   prepare(): Promise<void>;
   /** Returns why the new process could not answer the clients of this one at `http`, or undefined if it can. */
-  whyUnavailable(http: HttpAddresses | undefined): Promise<string | undefined>;
-  /** Ends a new process that hangs. Nothing that it has made durable is lost. */
-  end(): Promise<void>;
+  whyUnavailable?(http: HttpAddresses | undefined): Promise<string | undefined>;
+  /** Ends a new process that hangs, unless taking the log back fences it. Nothing that it has made durable is lost. */
+  end?(): Promise<void>;
   /** Whether the node is left without a process that serves. Call it if the channel has closed without "leaving". */
   hasFailed(): Promise<boolean>;
   /** Lets the new process, which has begun, accept connections beside this one. */
-  shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
+  shareListeners?(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Serves clients for as long as they may still be sent to this process. */
-  serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
+  serveOn?(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
   give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
 }
@@ -143,6 +143,7 @@ export class HandOver {
   #pollTimer: NodeJS.Timeout | undefined;
   /** Called when it is certain which process has the node. */
   #decided = (): void => {};
+  #settling: Promise<void> | undefined;
   #reversibleVersion: number | undefined;
   #isOtherServing = false;
   #hasOtherLeft = false;
@@ -212,11 +213,15 @@ export class HandOver {
   async #onMessage(message: FromNew): Promise<void> {
     switch (message.say) {
       case "settle":
-        return this.#settle();
+        this.#settling = this.#settle();
+        return this.#settling;
       case "end": {
+        // After a long turn, both messages arrive at once.
+        await this.#settling;
+        if (!this.#channel.isOpen) return;
         clearTimeout(this.#timeoutTimer);
         this.#reversibleVersion = message.reversibleVersion;
-        const unavailableReason = await this.#other.whyUnavailable(message.http);
+        const unavailableReason = await this.#other.whyUnavailable?.(message.http);
         if (unavailableReason === undefined) return this.#end(message.rehearsedMs);
         this.#channel.close();
         return this.#node.giveWay(unavailableReason);
@@ -309,7 +314,7 @@ export class HandOver {
 
   async #endOther(): Promise<void> {
     this.#node.options.onNote({ level: "error", message: "the process that is taking over does not begin" });
-    await this.#other.end();
+    await this.#other.end?.();
     this.#channel.close();
   }
 
@@ -409,7 +414,7 @@ export class HandOver {
   async #give(begun: Begun): Promise<void> {
     const { takenOver } = this.#node;
     const http = await this.#node.http.loaded;
-    await this.#other.shareListeners(http, begun.http);
+    await this.#other.shareListeners?.(http, begun.http);
     if (begun.saysServing && (await this.#diesBeforeServing())) {
       takenOver.push(wallMs());
       return this.#restartOrThrow(endedAfterFirstTurn());
@@ -439,7 +444,7 @@ export class HandOver {
     if (this.#isOtherServing) return false;
     if (this.#channel.isOpen && this.#mayRestart()) {
       this.#node.options.onNote({ level: "error", message: "the program that is taking over does not serve" });
-      await this.#other.end();
+      await this.#other.end?.();
       await waitUntil(() => !this.#channel.isOpen, killTimeoutMs);
     }
     return !this.#channel.isOpen;
@@ -451,7 +456,7 @@ export class HandOver {
     const work = this.#work;
     this.#channel.onClose(() => this.#failCallers());
     const movedAtMs = performance.now();
-    await this.#other.serveOn(http, successor);
+    await this.#other.serveOn?.(http, successor);
     // A program may have begun new work until now.
     const untilMs = (work === undefined ? movedAtMs : performance.now()) + options.takeOverGraceMs;
     const leftMs = (): number => untilMs - performance.now();

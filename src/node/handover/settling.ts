@@ -25,15 +25,15 @@ export class Settling {
 
   /** Call it repeatedly once this process has caught up. It asks the old process to settle as soon as the gate allows that. */
   mayEnd(gate: DeploymentGate | undefined): boolean {
-    // The gate opens after this step, or without it if the deployment is committed.
-    if (gate?.isOpen === true) return true;
-    if (gate?.maySettle === false) return false;
+    // The gate may have opened without this step, if the old process has connected late or the deployment is committed.
+    const isOpen = gate?.isOpen ?? true;
+    if (!isOpen && !gate!.maySettle) return false;
     if (this.#graceMs !== undefined && this.#untilMs === undefined) {
       this.#untilMs = performance.now() + this.#graceMs + graceMarginMs + lateMs;
       this.#ask();
     }
     if (performance.now() < (this.#untilMs ?? 0)) return false;
-    gate?.settled();
-    return gate === undefined;
+    if (!isOpen) gate!.settled();
+    return isOpen;
   }
 }

@@ -508,9 +508,13 @@ function failedLists({ state }: KernelView): Attention[] {
 function pausedEffects({ state, options }: KernelView): Attention[] {
   const { paused = [], pausedOwners = [] } = pausesOf(state);
   const isRestored = state.restoredAt !== undefined;
-  const areAll = isRestored && paused.length > 0 && Object.keys(options.app.effects).every((name) => paused.includes(name));
+  const areAll =
+    isRestored && paused.length > 0 && Object.keys(options.app.effects).every((name) => paused.includes(name));
   const pauses = [
-    ...(areAll ? [null] : paused).map((effect) => ({ what: `${effect ?? "Every effect"} is paused`, pause: { effect } })),
+    ...(areAll ? [null] : paused).map((effect) => ({
+      what: `${effect ?? "Every effect"} is paused`,
+      pause: { effect },
+    })),
     ...pausedOwners.map(({ owner, effect }) => ({
       what: `${effect ?? "every effect"} is paused for ${owner}`,
       pause: { owner, effect },

@@ -5,7 +5,7 @@
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { type DirectoryLock, lockDirectory, unlessLocked } from "../../log/disk/directory-lock-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
 const minBackoffMs = 20;
@@ -42,13 +42,7 @@ export class RenewableLock implements DirectoryLock {
 
   /** Resolves with false if another process has the lock. */
   async tryTake(): Promise<boolean> {
-    try {
-      await this.take();
-      return true;
-    } catch (error) {
-      if (error instanceof MaceKenError && error.code === "MK_DIRECTORY_LOCKED") return false;
-      throw error;
-    }
+    return (await this.take().then(() => true, unlessLocked)) ?? false;
   }
 
   get gap(): string | undefined {

@@ -6,6 +6,8 @@ import type { HostPort } from "../../transport/transport.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "./node-http.ts";
 
 export interface ParentPorts {
+  /** See log/disk/parent-file-node.ts. Undefined if the log is in a database. */
+  readonly name: string | undefined;
   /** The addresses at which the parent listens. */
   readonly addresses: HttpAddresses;
   /** Called with the server that gets the connections from now on. */
@@ -27,6 +29,10 @@ export function useParentPorts(given: ParentPorts): void {
 /** Whether this process is a child of `maceken run`. Supervisors then know the node by the parent. */
 export function hasParent(): boolean {
   return ports !== undefined;
+}
+
+export function nameOfParent(): string | undefined {
+  return ports?.name;
 }
 
 /** Returns the parent's ports, or undefined if this process has to listen at `at` itself. */

@@ -169,7 +169,7 @@ test("a killed part keeps its version whatever was copied over its files, and a 
       );
     await until("another process", async () => (await pidNow()) !== pid);
   };
-  for (const text of [countersApp(2), "export default (", countersApp(7).replace("{ version: 7,", "{ version: 1,")]) {
+  for (const text of [countersApp(2), "export default (", countersApp(7).replace("{ version: 7 }", "{ version: 1 }")]) {
     folder.write("1/counters.ts", text);
     await kill(0);
     await runs(url, 1, 1);
@@ -225,7 +225,7 @@ test("parts whose turns are all slow still get new connections", async () => {
 test("a part refuses another version that comes from a file which is not kept", async () => {
   const folder = new Versions();
   const read = 'Number(process.getBuiltinModule("node:fs").readFileSync("version", "utf8"))';
-  folder.write("1/counters.ts", countersApp(1).replace("{ version: 1,", `{ version: ${read},`));
+  folder.write("1/counters.ts", countersApp(1).replace("{ version: 1 }", `{ version: ${read} }`));
   folder.write("version", "1");
   const parent = folder.start(runArgs("1/counters.ts", "counters", "data", "--parts", "2"));
   const url = await parent.url();

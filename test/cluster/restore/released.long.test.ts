@@ -59,7 +59,10 @@ for (const writer of writersOf("accounts"))
       ["whole", "1"],
       ["parts", "4"],
     ] as const)
-      assert.equal((await newest.start("restore", at("killed"), at(target), "--parts", parts).ended).stderr, "");
+      assert.equal(
+        (await newest.start("restore", at("killed"), at(target), "--parts", parts, "--run-effects").ended).stderr,
+        "",
+      );
     const move = (from: string) => newest.start("restore", at(from), at("moved"), "--retire", at(from)).ended;
     assert.match((await move("killed")).stderr, /does not end with a clean stop/);
     assert.equal((await move("stopped")).code, 0);

@@ -54,7 +54,9 @@ export class Site {
 
   /** Runs a command that has to succeed, with --json. */
   async json(...args: string[]): Promise<any> {
-    const { code, stdout, stderr } = await this.folder.run(...args, "--json");
+    // The pending work of these nodes includes effects, which are to go on after a restore.
+    const effects = args[0] === "restore" ? ["--run-effects"] : [];
+    const { code, stdout, stderr } = await this.folder.run(...args, ...effects, "--json");
     assert.equal(code, 0, stderr + stdout);
     return JSON.parse(stdout);
   }

@@ -145,7 +145,7 @@ for (const parts of [1, 2])
 
     await ask(0, "backup", "data", "copy");
     await kill();
-    await ask(0, "restore", "copy", "restored");
+    await ask(0, "restore", "copy", "restored", "--run-effects");
     await deploy("fixed", "restored");
     await call("1", "settle");
     for (const [id, end] of [

@@ -71,7 +71,7 @@ export class LogOfProcess implements ReplicatedLog {
     const id = await withSession(url, untilMs, (session) => findLogId(session, url, process.name));
     const found = { url, node: process.name, id, untilMs, directory: dataPath };
     const log = (this.#log = new OwnedLog(found, this.#events.onNote));
-    log.whenAsked(() => this.#events.asked());
+    log.listeners.asked = () => this.#events.asked();
     return (this.standby = new Standby({
       found,
       followed: new FollowedLog(found),
@@ -79,6 +79,7 @@ export class LogOfProcess implements ReplicatedLog {
       waitMs,
       asks: takesOver,
       reads: true,
+      maxTurnMs: 0,
       signal: undefined,
       hasSeenOwner,
       startControl: async () => ({ close() {} }),

@@ -151,6 +151,15 @@ export class ProcessPorts {
   }
 }
 
+/** A statement that brings its own settings has its values in its text. */
+function withParameters(text: string, given: readonly unknown[]): Query {
+  if (!text.includes("«")) return { text, values: given };
+  const values: unknown[] = [];
+  const parameter = (_: string, value: string): string =>
+    `$${values.push(/^\d+$/.test(value) ? Number(value) : value)}`;
+  return { text: text.slice(text.lastIndexOf(";\n") + 2).replace(/«(.*?)»/g, parameter), values };
+}
+
 class Client implements DatabaseClient {
   readonly #ports: ProcessPorts;
   readonly #url: string;
@@ -216,7 +225,7 @@ class Client implements DatabaseClient {
 
   query(query: string | Query, values: readonly unknown[] = []): Promise<Result> {
     const ports = this.#ports;
-    const asked = typeof query === "string" ? { text: query, values } : query;
+    const asked = typeof query === "string" ? withParameters(query, values) : query;
     return this.#ask((resolve, reject) => {
       ports.send("server", () =>
         ports.run(this.#url, this.#backend, asked, (done, isWarned) =>
@@ -231,6 +240,10 @@ class Client implements DatabaseClient {
       // The statement is on its way, or done, and nobody will know.
       if (ports.isUnlucky()) ports.send("process", () => this.#lost());
     });
+  }
+
+  escapeLiteral(text: string): string {
+    return `«${text}»`;
   }
 
   end(): Promise<void> {

@@ -111,7 +111,6 @@ export class Servers {
   /** What a server says of itself. */
   #told(server: Server, backend: Backend, text: string, values: readonly unknown[]) {
     if (text.includes("pg_is_in_recovery()")) return { is_replica: !server.isPrimary };
-    if (text === "LISTEN maceken") return {};
     // What is asked for people, and whether a slow session is still there: one that is lost is told so.
     if (/AS (?:lacks_replica|logs_parameters)|^SELECT FROM pg_stat_activity/.test(text)) return {};
     if (text.includes("pg_walfile_name")) return { file: String(server.timeline).padStart(8, "0") };
