@@ -1,6 +1,6 @@
 /** The headers of an import's requests, from the option --header. Errors never quote a value, because it may be a token. */
 import { readFileSync } from "node:fs";
-import { legacyHookDecode } from "@exodus/bytes/encoding.js";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 
 const reserved = /^(?:accept|connection|content-\w+|expect|idempotency-key|maceken-session|transfer-encoding)$/;
