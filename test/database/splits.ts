@@ -40,7 +40,7 @@ export function testSplits(servers: () => PostgresPair): void {
     const hosts = await Promise.all([primary, replica].map((server) => machine.forward(server.port)));
     const TMPDIR = join(folder.path, machine.clients.there);
     mkdirSync(TMPDIR, { recursive: true });
-    const log = `postgres://postgres@${hosts.join(",")}/postgres`;
+    const log = `postgres://postgres@${hosts.join(",")}/postgres?sslmode=disable`;
     const http = `${machine.clients.there}:${port}`;
     return folder.start(
       ["run", "ledger.ts", "--name", name, "--log", log, "--http", http, "--public"],
