@@ -94,14 +94,15 @@ export class IndexQuery {
     });
     for (const [piece, hits] of searched) {
       const { segment } = piece;
-      const { count, rows, weights } = this.#matchesIn(piece, hits);
-      for (let at = 0; at < count; at++) {
-        const row = rows[at]!;
-        const rank = ranking.rankOf(weights, at * hits.length, segment.lengths[row]! - 1);
-        const { last } = top;
-        if (last !== undefined && rank <= last.rank)
-          if (rank < last.rank || last.segment !== segment || segment.compareRows(row, last.row) > 0) continue;
-        if (accepts(new IndexedRow(this, segment, row))) top.add({ rank, segment, row });
+      const matches = this.#matchesIn(piece, hits);
+      const ranks = matches.rank(ranking, segment.lengths);
+      // The segments come in order, so a row loses a tie with one of an earlier segment.
+      const next = (from: number): number =>
+        nextAbove(ranks, from, matches.count, top.last?.rank ?? 0, top.last?.segment === segment);
+      for (let at = next(0); at < matches.count; at = next(at + 1)) {
+        const ranked = { rank: ranks[at]!, segment, row: matches.rows[at]! };
+        if (top.last !== undefined && top.compare(ranked, top.last) > 0) continue;
+        if (accepts(new IndexedRow(this, segment, ranked.row))) top.add(ranked);
       }
     }
     return top.sorted().map(({ segment, row }) => segment.valueOf(row));
@@ -211,6 +212,12 @@ export class IndexQuery {
     if (++this.#evaluated % this.#stepRows === 0) this.#work.afterStep(this.#outcomesKey);
     return outcomes;
   }
+}
+
+function nextAbove(ranks: Float64Array, from: number, count: number, floor: number, takesTies: boolean): number {
+  let at = from;
+  while (at < count && ranks[at]! <= floor && !(takesTies && ranks[at] === floor)) at++;
+  return at;
 }
 
 function addStatistics(ranking: Ranking, piece: SegmentPiece, hitsByTerm: readonly Uint32Array[]): void {

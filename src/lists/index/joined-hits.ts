@@ -1,4 +1,5 @@
 /** Joins the hits of a search's terms in one segment. */
+import type { Ranking } from "../scan/ranking.ts";
 import { rowBits, rowMask } from "./term-hits.ts";
 import { withRoom } from "./typed-arrays.ts";
 
@@ -8,6 +9,7 @@ export class JoinedHits {
   rows = new Uint16Array(0);
   /** For each match, the weight of each term. */
   weights = new Uint32Array(0);
+  #ranks = new Float64Array(0);
   /** For each row, its index in `rows` plus 1, or 0. */
   #slots = new Uint16Array(0);
   #terms = 0;
@@ -22,9 +24,20 @@ export class JoinedHits {
     return slot < 0 ? 0 : this.weights[this.#terms * slot + term]!;
   }
 
+  /** Returns the rank of each match. The next call overwrites them. */
+  rank(ranking: Ranking, lengths: Uint32Array): Float64Array {
+    const { rows, count } = this;
+    this.#ranks = withRoom(this.#ranks, count);
+    const ranks = this.#ranks;
+    for (let at = 0; at < count; at++) ranks[at] = lengths[rows[at]!]! - 1;
+    if (count > 0) ranking.rankAll(this.weights, ranks, count);
+    return ranks;
+  }
+
   /** `lengths` is 0 for the rows that do not count. */
   fill(hitsByTerm: readonly Uint32Array[], lengths: Uint32Array, needsAll: boolean): void {
-    while (this.count > 0) this.#slots[this.rows[--this.count]!] = 0;
+    if (this.count > 0) this.#slots.fill(0);
+    this.count = 0;
     const terms = hitsByTerm.length;
     this.#terms = terms;
     if (terms === 0) return;

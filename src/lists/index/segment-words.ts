@@ -24,7 +24,9 @@ export class RowWeights {
   }
 
   clear(): void {
-    while (this.count > 0) this.byRow[this.rows[--this.count]!] = 0;
+    const { rows, byRow, count } = this;
+    for (let at = 0; at < count; at++) byRow[rows[at]!] = 0;
+    this.count = 0;
   }
 }
 
