@@ -17,6 +17,7 @@ const notGenerated = [
   "argument-types.md",
   "builds.md",
   "checker.md",
+  "guarantees.md",
   "http.md",
   "memory.md",
   "processes.md",
