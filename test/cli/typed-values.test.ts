@@ -1,6 +1,6 @@
 /** Goal: flags, the list of nodes and queries mean the same however people type or save them. Method: each is read without starting a process. */
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { command as check } from "#maceken/cli/check/check.js";
@@ -54,12 +54,15 @@ test("a flag with a unit, a list or a line end is the same as its plain form", (
     assert.throws(() => optionsOf(wrong), { code: "MK_USAGE" }, wrong);
 });
 
-test("a directory whose name ends in CR is refused, so that its node does not start empty", () => {
+test("a directory whose name ends in CR is reached through a link, so that its node does not start empty", () => {
   const data = join(folder, "data\r");
   assert.deepEqual(cleanArguments([data]), [data.trimEnd()]);
   mkdirSync(data);
-  for (const word of [data, `--data=${data}`])
-    assert.throws(() => cleanArguments([word]), { code: "MK_USAGE", remedy: /mv \$'.*data\\r' '.*data'$/ });
+  writeFileSync(join(data, "log"), "turns");
+  for (const word of [data, `--data=${data}`]) assert.deepEqual(cleanArguments([word]), [word.trimEnd()]);
+  assert.equal(readFileSync(join(data.trimEnd(), "log"), "utf8"), "turns");
+  for (const name of ["both", "both\r"]) mkdirSync(join(folder, name));
+  assert.throws(() => cleanArguments([join(folder, "both\r")]), { code: "MK_USAGE", message: /cannot become a link/ });
 });
 
 test("the list of nodes is read in each encoding and with each line end", async () => {

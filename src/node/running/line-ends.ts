@@ -1,18 +1,23 @@
 /** Removes the line end that a script or a file of settings from Windows leaves on a value. */
-import { existsSync } from "node:fs";
+import { existsSync, realpathSync, symlinkSync } from "node:fs";
+import { basename } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 
-/** Earlier releases created nodes under a path with its line end. Errors: MK_USAGE if that path exists. */
+/**
+ * Earlier releases created nodes under a path with its line end. A link leads the clean path to such a node, which may be running.
+ * Errors: MK_USAGE if the clean path has something else.
+ */
 export function withoutLineEnd(text: string): string {
   const clean = text.replace(/[\r\n]+$/, "");
   if (clean === text || !existsSync(text)) return clean;
-  throw new MaceKenError(
-    "MK_USAGE",
-    `the name of ${JSON.stringify(text)} ends with a line end, which is left out of every path`,
-    {
-      remedy: `Stop the node that uses it, and rename it to ${JSON.stringify(clean)}. In bash: mv $'${JSON.stringify(text).slice(1, -1)}' '${clean}'`,
-    },
-  );
+  try {
+    if (!existsSync(clean) || realpathSync(clean) !== realpathSync(text)) symlinkSync(basename(text), clean);
+    return clean;
+  } catch (cause) {
+    const message = `the name of ${JSON.stringify(text)} ends with a line end, and ${JSON.stringify(clean)} cannot become a link to it`;
+    const remedy = "Stop the node that uses it, and give it a name without the line end.";
+    throw new MaceKenError("MK_USAGE", message, { remedy, cause });
+  }
 }
 
 /** The same for each option that is a text. */
