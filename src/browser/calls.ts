@@ -7,7 +7,7 @@ import { keptCalls, type KeptCalls, type StoredCall } from "./kept-calls.ts";
 import type { PageListening } from "./listening.ts";
 import { shareLoginChanges, visibleCookies } from "./login.ts";
 import type { Message } from "./message-path.ts";
-import { hasStorage } from "./page.ts";
+import { hasStorage, page } from "./page.ts";
 import { ticketHeaders, type Requests } from "./requests.ts";
 
 export interface PageCalls {
@@ -18,7 +18,8 @@ export interface PageCalls {
 
 /**
  * A call waits until the page's live queries show it, and a change of the login drops their answers. With the option `keep`, calls
- * are *kept* in `localStorage` until they are answered (kept-calls.ts).
+ * are *kept* in `localStorage` until they are answered (kept-calls.ts). A form that submits the same call again, while its outcome is
+ * unknown, repeats its key.
  */
 export function pageCalls(
   requests: Requests,
@@ -29,6 +30,8 @@ export function pageCalls(
   const keptByName = new Map<string, KeptCalls>();
   let currentKept: KeptCalls | undefined;
   let made = 0;
+  /** For each form, its calls whose outcome is unknown. */
+  const doubtsOf = new WeakMap<object, Set<StoredCall>>();
 
   const openKept = (): void => {
     const name = hasStorage() && (typeof keep === "function" ? keep() : keep);
@@ -59,6 +62,11 @@ export function pageCalls(
       const call: StoredCall = { sharers: 0, key: numbers.join("-"), ...message, args, at, number: made++, url };
       let isPending = true;
       call.user = login.user;
+      const form = page.event?.type === "submit" && page.event.target;
+      const doubts = (form && doubtsOf.get(form)) || new Set<StoredCall>();
+      const first = form && [...doubts, ...(kept?.others() ?? [])].find((each) => isRepeatedBy(each, call));
+      if (first) doubts.delete(first);
+      if (first) Object.assign(call, { key: first.key, at: first.at });
       try {
         kept?.store(call, login);
       } catch (error) {
@@ -86,7 +94,9 @@ export function pageCalls(
       const delivery = { untilMs: at + deadlineMs, login, cookies: visibleCookies(), after };
       const [answer, turn] = await deliver(requests, call, delivery).catch((error: CallError) => {
         isPending = false;
-        if (kept?.remove(call)) Object.assign(error, { certainlyDidNotRun: false });
+        if (kept?.remove(call) || first) Object.assign(error, { certainlyDidNotRun: false });
+        if (form && !error.certainlyDidNotRun && [0, 401, 403].includes(error.status))
+          doubtsOf.set(form, doubts.add(call));
         throw forProgram(error);
       });
       isPending = false;
@@ -100,4 +110,11 @@ export function pageCalls(
       if (typeof keep === "function") openKept();
     },
   };
+}
+
+function isRepeatedBy(first: StoredCall, call: StoredCall): boolean {
+  const contentOf = ({ service, params, method, args }: StoredCall): string =>
+    JSON.stringify([service, params, method, args]);
+  const isOtherUser = first.user && call.user && first.user !== call.user;
+  return !isOtherUser && call.at - first.at < maxAgeMs && contentOf(first) === contentOf(call);
 }

@@ -12,8 +12,8 @@ import type { Requests } from "./requests.ts";
 export interface StoredCall extends Call {
   /** Orders the calls that a page has made in the same millisecond. */
   readonly number: number;
-  /** The URL of the call's client. Missing in calls that 0.3.0 has stored. */
-  readonly url?: string;
+  /** The URL of the call's client. */
+  readonly url: string;
   /** Becomes 1 when another page sends the call too. */
   readonly sharers?: 0 | 1;
 }
@@ -25,6 +25,8 @@ export interface KeptCalls {
   store(call: StoredCall, login: Login): void;
   /** Removes a call of this page. Returns true if another page may have sent it. */
   remove(call: Call): boolean;
+  /** The calls of other pages that have no answer yet. */
+  others(): StoredCall[];
   /** Sends the calls of other pages in their order. Undefined if there are none. */
   send(): Promise<void> | undefined;
   /** A new call has run. Gives up the calls of its user that were refused, because they could overwrite what it has done. */
@@ -61,8 +63,9 @@ export function keptCalls(
       .flatMap((item) => {
         try {
           const call = JSON.parse(storage[item]!) as StoredCall;
-          const isForThisNode = (call.url ?? requests.url) === requests.url;
-          return item === prefix + call.key && (isForThisNode || Date.now() - call.at > maxAgeMs) ? [call] : [];
+          return item === prefix + call.key && (call.url === requests.url || Date.now() - call.at > maxAgeMs)
+            ? [call]
+            : [];
         } catch {
           return [];
         }
@@ -136,6 +139,7 @@ export function keptCalls(
       delete storage[item];
       return isShared;
     },
+    others: callsOfOthers,
     send,
     giveUpRefused() {
       for (const [item, [call, error]] of refused)

@@ -3,6 +3,9 @@ interface Page {
   readonly document?: { readonly hidden: boolean; readonly cookie: string; hasFocus(): boolean };
   readonly BroadcastChannel?: new (name: string) => WindowChannel;
   readonly localStorage: Record<string, string>;
+  readonly sessionStorage: Record<string, string>;
+  /** The event whose listener is running. */
+  readonly event?: { readonly type: string; readonly target: object };
   readonly navigator: {
     /** Only with HTTPS, and on localhost. */
     readonly locks?: {

@@ -14,9 +14,9 @@ interface Link {
   readonly invitation?: Invitation & { readonly organizationName: string };
 }
 
-/** Admins can read the ID of an invitation, so only its signature shows that the reader has got the mail. */
-export function invitationUrl(login: LoginContext, id: string): string {
-  return `${login.options.siteUrl}/?link=${id}.${login.sign(`invitation ${id}`)}`;
+/** Admins can read the ID of an invitation, so only its signature shows that the reader has got the mail. A used link still names its organisation. */
+export function invitationUrl(login: LoginContext, id: string, organizationId: string): string {
+  return `${login.options.siteUrl}/?link=${id}.${login.sign(`invitation ${id}`)}~${organizationId}`;
 }
 
 export function addressOptions(login: LoginContext): BetterAuthOptions {
@@ -61,8 +61,11 @@ export function signUpRoutes(login: LoginContext): NonNullable<BetterAuthPlugin[
       await mailSignUp(login, body.email.toLowerCase());
       return { status: true };
     }),
-    readLink: createAuthEndpoint("/read-link", post, async ({ body }) => {
-      const link = await readLink(login, body?.token);
+    readLink: createAuthEndpoint("/read-link", { ...post, method: ["GET", "POST"] }, async ({ body, query }) => {
+      const token: unknown = (body ?? query)?.token;
+      const userId = await tokenValue(login, "reset-password", token);
+      const user = userId && (await login.find<User>("user", { id: userId }));
+      const link = user ? { email: user.email } : await readLink(login, token);
       return { ...link, hasAccount: (await userAt(login, link.email))?.emailVerified === true };
     }),
     finishSignUp: createAuthEndpoint("/sign-up/finish", post, async (call) => {
@@ -111,17 +114,20 @@ async function mailSignUp(login: LoginContext, email: string): Promise<void> {
   else await login.mail({ kind: "signUp", to: email, url: `${url}?link=${token}` });
 }
 
-async function readLink(login: LoginContext, token: unknown): Promise<Link> {
+async function tokenValue(login: LoginContext, kind: string, token: unknown): Promise<string | undefined> {
   if (typeof token !== "string") throw invalidLink(login);
-  const [, id, signature] = /^(.+)\.([\w-]{43})$/.exec(token) ?? [];
-  if (id === undefined) {
-    const record = await login.internals.internalAdapter.findVerificationValue(`sign-up:${token}`);
-    if (record === null || record.expiresAt < new Date()) throw invalidLink(login);
-    return { email: record.value };
-  }
+  const record = await login.internals.internalAdapter.findVerificationValue(`${kind}:${token}`);
+  return record === null || record.expiresAt < new Date() ? undefined : record.value;
+}
+
+async function readLink(login: LoginContext, token: unknown): Promise<Link> {
+  const address = await tokenValue(login, "sign-up", token);
+  if (address !== undefined) return { email: address };
+  const [, id, signature, named] = /^(.+)\.([\w-]{43})(?:~(.+))?$/.exec(token as string) ?? [];
+  if (id === undefined) throw invalidLink(login);
   if (!timingSafeEqual(Buffer.from(signature!), Buffer.from(login.sign(`invitation ${id}`)))) throw invalidLink(login);
   const invitation = await login.find<Invitation>("invitation", { id });
-  if (invitation?.status !== "pending" || invitation.expiresAt < new Date()) throw invalidLink(login);
+  if (invitation?.status !== "pending" || invitation.expiresAt < new Date()) throw invalidLink(login, named);
   const { email, inviterId, organizationId } = invitation;
   const organization = await login.find<{ name: string }>("organization", { id: organizationId });
   if (organization === null || (await login.roleOf(inviterId, organizationId)) !== "admin") throw invalidLink(login);
@@ -155,6 +161,6 @@ function userAt(login: LoginContext, email: string): Promise<User | null> {
   return login.find<User>("user", { email });
 }
 
-function invalidLink(login: LoginContext): Error {
-  return login.refusal("This link is no longer valid. Ask for a new one.", "INVALID_TOKEN");
+function invalidLink(login: LoginContext, organizationId?: string): Error {
+  return login.refusal("This link is no longer valid. Ask for a new one.", "INVALID_TOKEN", { organizationId });
 }

@@ -1,7 +1,6 @@
 /** Finds out who sends a request to the program, and with which role. */
-import { isBanned, type LoginContext } from "./context.ts";
+import { isBanned, type LoginContext, loginError } from "./context.ts";
 import { withRetryAfter } from "./rate-limits.ts";
-import { loginError } from "./serving.ts";
 
 /**
  * A plugin may take any header as a credential, so a remembered login is keyed by all headers that Better Auth gets.

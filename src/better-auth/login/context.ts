@@ -1,9 +1,9 @@
 /** What the parts of `tenantLogin` share: the options, Better Auth, and the state of the running request. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { createHmac } from "node:crypto";
+import { createHmac, randomUUID } from "node:crypto";
 import type { Auth, AuthContext, User, Where } from "better-auth";
 import { type MaceKenAdapter, macekenAdapter } from "../adapter/adapter.ts";
-import type { LoginMail, TenantLoginOptions } from "./options.ts";
+import type { LoginMail, MailContent, TenantLoginOptions } from "./options.ts";
 import { WriteGate } from "./write-gate.ts";
 
 export type BetterAuthApi = typeof import("better-auth/api") & typeof import("better-auth/cookies");
@@ -29,7 +29,8 @@ export class LoginContext {
     this.database = macekenAdapter(this.gate.guard(store), { expireUnused, revokeOnChange: true });
   }
 
-  async mail(mail: LoginMail): Promise<void> {
+  async mail(content: MailContent): Promise<void> {
+    const mail = { ...content, idempotencyKey: randomUUID() };
     const request = this.request.getStore();
     if (request === undefined) await this.options.sendMail(mail);
     else request.mails.push(mail);
@@ -44,8 +45,8 @@ export class LoginContext {
     return this.options.guesses(this.sign(`guesses ${account.toLowerCase()}`));
   }
 
-  refusal(message: string, code = "REFUSED"): Error {
-    return new this.api.APIError("BAD_REQUEST", { code, message });
+  refusal(message: string, code = "REFUSED", details?: object): Error {
+    return new this.api.APIError("BAD_REQUEST", { code, message, details });
   }
 
   /** Unlike `getSessionFromCtx`, this lets plugins such as `bearer` read their headers. */
@@ -60,6 +61,10 @@ export class LoginContext {
   async roleOf(userId: string, organizationId: string): Promise<string | undefined> {
     return (await this.find<{ role: string }>("member", { userId, organizationId }))?.role;
   }
+}
+
+export function loginError(status: number, code: string, message: string, details?: object): Response {
+  return Response.json({ code, message, details }, { status });
 }
 
 export function whereEqual(fields: Readonly<Record<string, string>>): Where[] {

@@ -9,7 +9,9 @@ import type { LoginGuesses } from "../store/login-guesses.ts";
  * A mail that `tenantLogin` wants sent. Its `url` can open an account, so show it to nobody but the recipient.
  * @group Supporting types
  */
-export type LoginMail = { readonly to: string; readonly url: string } & (
+export type LoginMail = MailContent & { readonly idempotencyKey: string };
+
+export type MailContent = { readonly to: string; readonly url: string } & (
   | { readonly kind: "signUp" | "hasAccount" | "resetPassword" | "confirmAddress" }
   | { readonly kind: "changeAddress"; readonly newAddress: string }
   | { readonly kind: "invitation"; readonly inviter: string; readonly organization: string }
@@ -37,7 +39,7 @@ export interface TenantLoginOptions<
   readonly roles: readonly Role[];
   /** The roles that may send each message, by names like "orgs.add". Without an `:org`, the role is "user". */
   readonly rights: Readonly<Record<string, readonly (NoInfer<Role> | "user")[]>>;
-  /** Is called after the request's commit. */
+  /** Is called after the request's commit, and again for each repetition of the request, so pass on the mail's `idempotencyKey`. */
   readonly sendMail: (mail: LoginMail) => PromiseLike<unknown>;
   /** See `MaceKenAdapterOptions`. */
   readonly expireUnused?: boolean | undefined;

@@ -23,7 +23,7 @@ export async function organizationOptions(login: LoginContext): Promise<Organiza
       login.mail({
         kind: "invitation",
         to: email,
-        url: invitationUrl(login, id),
+        url: invitationUrl(login, id, organization.id),
         inviter: inviter.user.email,
         organization: withoutLinks(organization.name),
       }),
@@ -65,6 +65,8 @@ export async function refuseLastAdmin(login: LoginContext, userId: string): Prom
   const { adapter } = login.internals;
   const where = whereEqual({ userId, role: "admin" });
   for (const { organizationId } of await adapter.findMany<Member>({ model: "member", where, limit: Infinity }))
-    if ((await adapter.count({ model: "member", where: whereEqual({ organizationId, role: "admin" }) })) === 1)
-      throw login.refusal("This account is the only admin of an organisation. That needs another admin first.");
+    if ((await adapter.count({ model: "member", where: whereEqual({ organizationId, role: "admin" }) })) === 1) {
+      const { name } = (await login.find<{ name: string }>("organization", { id: organizationId }))!;
+      throw login.refusal(`This account is the only admin of ${name}, which needs another admin first.`);
+    }
 }

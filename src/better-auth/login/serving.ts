@@ -1,8 +1,9 @@
 /** Answers the routes of Better Auth. Each request is one transaction, and its mails leave after the commit. */
 import { isRejection } from "maceken";
-import type { LoginContext, RateCounter } from "./context.ts";
+import { type LoginContext, loginError, type RateCounter, whereEqual } from "./context.ts";
 import type { LoginMail } from "./options.ts";
 import { loginRoutes, withRetryAfter } from "./rate-limits.ts";
+import { answerOnce, receiptOf } from "./receipts.ts";
 
 // A test runner that fakes the timers later must not stop an answer.
 const { setTimeout, clearTimeout } = globalThis;
@@ -30,10 +31,18 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
     const { pathname } = new URL(url);
     let counter: RateCounter | undefined;
     const padding = slowRoutes.test(pathname) && new Promise((end) => setTimeout(end, slowRouteMs));
-    const answer = transact(login, async () => {
+    const key = method === "POST" && headers.get("idempotency-key");
+    const handle = async (): Promise<Response> => {
       const response = await withRetryAfter(() => login.auth.handler(new Request(url, { method, headers, body })));
       counter = login.request.getStore()?.counter;
       return response;
+    };
+    const work = key ? () => answerOnce(login, request, key, String(body), handle) : handle;
+    const answer = transact(login, work).catch(async (error) => {
+      // A tenant refuses its creation after the commit.
+      if (key && isRejection(error) && !/^(MK|LOGIN)_/.test(String(error.code)))
+        await login.internals.adapter.deleteMany({ model: "verification", where: whereEqual(receiptOf(login, key)) });
+      throw error;
     });
     const response = await withTimeout(answer.catch((error) => failureAnswer(request, error)));
     if (counter && response.ok && loginRoutes.test(pathname)) counter.successes++;
@@ -100,10 +109,6 @@ export async function transact<T>(login: LoginContext, work: () => Promise<T>): 
   const isUndone = result instanceof Response && result.status >= 500;
   if (!isUndone) for (const mail of request.mails.splice(0)) await login.options.sendMail(mail);
   return result;
-}
-
-export function loginError(status: number, code: string, message: string, details?: object): Response {
-  return Response.json({ code, message, details }, { status });
 }
 
 /** Returns undefined if the body is too large. It reads on, because a cancellation would also cut off the answer. */

@@ -5,12 +5,12 @@ import type { DefaultOrganizationPlugin, OrganizationOptions } from "better-auth
 import { type AskedMessage, MaceKenError, type OptionType, validateOptions } from "maceken";
 import { addressOptions } from "./addresses.ts";
 import { findCaller } from "./callers.ts";
-import { LoginContext } from "./context.ts";
+import { LoginContext, loginError } from "./context.ts";
 import { guardPlugin } from "./guards.ts";
 import { mergeOptions, siteOptions, type TenantLoginOptions } from "./options.ts";
 import { organizationOptions } from "./organizations.ts";
 import { withAddressLimits, withKeyPeriods } from "./rate-limits.ts";
-import { answerLogin, loginError, transact } from "./serving.ts";
+import { answerLogin, transact } from "./serving.ts";
 
 /**
  * A caller whom `tenantLogin` has admitted. Outside of an organisation, the role is "user".

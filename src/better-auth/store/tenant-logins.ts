@@ -63,9 +63,13 @@ export abstract class TenantLogins extends Logins {
   /** Returns the `ref` of the key that keeps the copy of a member. `set` gets undefined when the member has gone. */
   protected member?(org: string, user: string): { set(member: TenantMember | undefined): PromiseLike<unknown> };
 
+  /** Is called for each user whose profile, sessions, organisations or invitations have changed, so that their page can ask again. */
+  protected userChanged?(user: string): void;
+
   /** Creates the tenant of a new organisation, and sends the changes of members to their copies. */
   protected override changed({ model, before, after }: LoginChange): PromiseLike<unknown> | void {
     const record = (after ?? before)!;
+    if (this.userChanged) for (const user of usersWhoSee(this.realm, model, record)) this.userChanged(String(user));
     if (model === "organization" && before === undefined) return this.createTenant(record.id);
     if (model === "member") return this.#copy([record]);
     if (model !== "user" || before === undefined || after === undefined) return;
@@ -128,6 +132,19 @@ export abstract class TenantLogins extends Logins {
     );
     return this.awaitUnlessGone(replies);
   }
+}
+
+/** Invitations are seen by their recipient, and by the admins of their organisation. */
+function usersWhoSee(realm: string, model: string, record: LoginRecord): unknown[] {
+  const find = (kind: string, field: string, value: unknown): LoginRecord[] =>
+    indexedRecords(realm, kind, [{ field, value }]);
+  const membersOf = (org: unknown): LoginRecord[] => find("member", "organizationId", org);
+  if (model === "user") return [record.id];
+  if (model === "session" || model === "member") return [record["userId"]];
+  if (model === "organization") return membersOf(record.id).map(({ userId }) => userId);
+  if (model !== "invitation") return [];
+  const admins = membersOf(record["organizationId"]).filter(({ role }) => role === "admin");
+  return [...admins.map(({ userId }) => userId), ...find("user", "email", record["email"]).map(({ id }) => id)];
 }
 
 function currentMember(realm: string, id: LoginRecord["id"]): TenantMember | undefined {

@@ -50,13 +50,14 @@ function exampleCalls(
   sources: Sources,
   origin: string,
 ): string[] {
-  const { exactPaths = true, basePath = "" } = app.httpOptions ?? {};
+  const { exactPaths = true, basePath = "", authenticate } = app.httpOptions ?? {};
+  const login = authenticate ? ' -H "authorization: Bearer TOKEN"' : "";
   const base = exactPaths ? origin + basePath : origin;
   const call = (service: string, type: ServiceClass, method: string): string => {
     const args = exampleArguments(sources, type, method)
       .map((value) => JSON.stringify(nearestJson(value)))
       .join(", ");
-    return postCommand(`[${args}]`, `${base}/${service}/${method}`);
+    return postCommand(`[${args}]`, `${base}/${service}/${method}`) + login;
   };
   const ofNames = [...services].flatMap(([name, service]) => {
     const type = classOfService(service);

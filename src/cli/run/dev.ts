@@ -60,8 +60,9 @@ export const command: CommandSpec = {
     page: {
       type: "string",
       value: "DIR",
-      help: `serve this folder's index.html and other files, on the first free port from ${defaultPagePort} on. On that port, /nodes/NAME forwards to a node, DELETE /nodes/NAME kills the node for two seconds, /maceken/dashboards/NAME leads to its dashboard, and /maceken/browser.js is the client`,
+      help: "serve this folder's index.html and other files, on the first free port from --page-port on. On that port, /nodes/NAME forwards to a node, DELETE /nodes/NAME kills the node for two seconds, /maceken/dashboards/NAME leads to its dashboard, and /maceken/browser.js is the client",
     },
+    "page-port": { type: "number", value: "PORT", min: 1, max: maxPort, help: `default ${defaultPagePort}` },
   },
   example: "maceken dev orders.ts stock.ts",
   run,
@@ -80,7 +81,7 @@ async function run(input: CommandInput): Promise<number> {
   const first = { http: input.numbers["http"] ?? defaultHttpPort, listen: input.numbers["listen"] ?? defaultPeerPort };
   const stopping = stopRequested().then(() => "stop");
   const running = new Map<string, PageNode>();
-  const page = await startPage(input.values["page"], running);
+  const page = await startPage(input.values["page"], input.numbers["page-port"] ?? defaultPagePort, running);
   for (;;) {
     let portTaken: (why: string) => void;
     const taken = new Promise<string>((resolve) => (portTaken = resolve));
@@ -95,12 +96,13 @@ async function run(input: CommandInput): Promise<number> {
 
 async function startPage(
   folder: string | undefined,
+  firstPort: number,
   running: ReadonlyMap<string, PageNode>,
 ): Promise<{ readonly url: string; stop(): void } | undefined> {
   if (folder === undefined) return undefined;
   if (!existsSync(join(folder, "index.html")))
     throw usage(command, `--page: there is no ${join(folder, "index.html")}`);
-  for (let port = defaultPagePort; ; port++) {
+  for (let port = firstPort; ; port++) {
     [port] = (await freePorts(port, 1, [])) as [number];
     const stop = await servePage(folder, port, (name) => running.get(name));
     if (stop !== undefined) return { url: `http://localhost:${port}`, stop };
