@@ -7,7 +7,8 @@ import { userOf } from "./login.ts";
 
 const Status = z.enum(["open", "late", "closed"]);
 const Priority = z.enum(["normal", "urgent"]);
-const Text = z.string().trim().min(1).max(200);
+const Text = z.string("Enter 1 to 200 characters.").trim().min(1).max(200);
+const Email = z.email("Enter a whole email address, such as help@example.com.").max(254);
 const Cursor = z.string().optional();
 const Filter = z.object({
   search: z.string().optional(),
@@ -24,7 +25,7 @@ const timeToClose = { normal: "4 h", urgent: "10 s" } as const;
 export class Org extends Service<typeof effects> {
   static readonly messages: Messages<Org> = {
     // Only this message makes an organisation, so a late request cannot bring a deleted one back.
-    signUp: { creates: true, args: [Text, z.email().max(254)], guard: (org) => org.name === "" },
+    signUp: { creates: true, args: [Text, Email], guard: (org) => org.name === "" },
     open: { args: [Text, Priority], guard: (org) => !org.isLeaving },
     overview: { readOnly: true, args: [Status, Cursor, Filter.optional()] },
     csv: { readOnly: true, args: [Cursor] },
@@ -113,7 +114,7 @@ export class Ticket extends Service {
   static readonly messages: Messages<Ticket> = {
     create: { creates: true, from: "peers" },
     summary: { readOnly: true, from: "peers" },
-    work: { args: [z.int().min(1).max(1440)] },
+    work: { args: [z.int().min(-1440).max(1440)] },
     close: true,
     reopen: true,
   };
@@ -155,8 +156,9 @@ export class Ticket extends Service {
     return { id, title, priority, status, openedAt, minutes };
   }
 
+  /** A negative number takes time back. */
   work(minutes: number): void {
-    this.minutes += minutes;
+    this.minutes = Math.max(0, this.minutes + minutes);
   }
 
   close(): void {

@@ -396,6 +396,6 @@ describe("the chat in Chromium", { skip: chromium === undefined }, () => {
 
 test("the project's own tests pass, and its types", async () => {
   const printed = await runNode(["--import", "maceken/register", "--test", "--test-reporter=spec"]);
-  assert.match(printed, /pass 26\n/);
+  assert.match(printed, /pass 28\n/);
   await runNode([join(repository, "node_modules/typescript/bin/tsc")]);
 });

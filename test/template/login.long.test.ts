@@ -55,7 +55,7 @@ test("one login has its own role in each tenant, and a change acts on the next r
 
   const memberId = await ann.admit(organizationId, ben);
   await ann.ok(`${org}/borrow`, [[item]]);
-  assert.equal(await ben.status(`${org}/items/${item}/giveBack`, []), 409);
+  assert.equal(await ben.status(`${org}/items/${item}/giveBack`, [1]), 409);
   assert.equal(await ben.status(`${org}/add`, ["Saw"]), 403);
   await ben.ok(`/api/orgs/${other}/add`, ["Saw"]);
   const promotion = { organizationId, memberId, role: "admin" };
@@ -426,7 +426,7 @@ test("a tenant can refuse its creation and deletion, and a route of the program 
   const deletion = await ann.ask("/auth/organization/delete", { organizationId });
   assert.deepEqual([deletion.status, deletion.body.message], [409, "Still lent."]);
   assert.deepEqual(await ann.ok("/auth/organization/list"), orgs);
-  await ann.ok(`${org}/items/1/giveBack`, []);
+  await ann.ok(`${org}/items/1/giveBack`, [1]);
   await ann.ok("/auth/organization/delete", { organizationId });
   assert.doesNotMatch(site.server.stderr, /dead letter|MK_(?!\w*SLOW)/);
 });

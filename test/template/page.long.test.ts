@@ -176,9 +176,8 @@ for (const mode of ["nginx", "dev"]) {
       });
       await shows(/Join Acme\s+ben@example.com is invited as member/, "invitation");
       await press("Join", { name: "Ben", newPassword: password });
-      await press("Return");
-      await shows(/You have not borrowed this/, "member");
-      assert.doesNotMatch(text, /New item|Invite/);
+      await shows(/1 lent[^]*Ann/, "member");
+      assert.doesNotMatch(text, /New item|Invite|Return|Edit/);
       await switchTo(ann);
       await press("Make admin");
       await shows(/Ben\s+ben@example.com · admin/, "roles");
@@ -215,7 +214,7 @@ for (const mode of ["nginx", "dev"]) {
       await remove();
       await shows(/no longer a member/, "removed");
       await browser.visit(link);
-      await shows(/link has expired/);
+      await shows(/link has been used/);
       await invite();
       await browser.visit(site.url);
       await shows(/invited to Depot/, "offer");
@@ -237,7 +236,7 @@ for (const mode of ["nginx", "dev"]) {
         await open("dee@example.com", newEmail, () => press("Change address", { newEmail }));
         await shows(/Now open the link/);
       });
-      await shows(/address is changed[^]*Dee Long\s+dee.with/);
+      await shows(/Dee Long\s+dee.with[^]*address is changed/);
       const table = `<table><tr>${"<td>Reimbursement<td>12,345.67".repeat(4)}</table>`;
       await browser.evaluate(`document.querySelector("section").insertAdjacentHTML("beforeend", "${table}")`);
       await shows(/Reimbursement/, "address-and-table");
@@ -252,16 +251,16 @@ for (const mode of ["nginx", "dev"]) {
       const link = await site.mailedLink(ben, "new password", () => press("Mail me a link", { email: ben }));
       await shows(/on its way/, "forgotten");
       await browser.visit(link);
-      await shows(/Choose a password/, "reset");
+      await shows(/Choose a password\s+This is for the account ben@/, "reset");
       await press("Save", { newPassword: `new ${password}` });
-      await shows(/password is changed/);
+      await shows(/password of ben@example.com is changed/);
       await browser.visit(link);
-      await shows(/link has expired/);
+      await shows(/link, it has been used/);
       await press("Log in", { email: ben, password: `new ${password}` });
       await press("Change password", { currentPassword: `new ${password}`, newPassword: password });
       await shows(/other logins have ended/);
       await press("Delete account", { password });
-      await shows(/only admin/, "account");
+      await shows(/only admin of Workshop/, "account");
     });
 
     test("a user ends another login, and a form keeps what is typed while it sends", async () => {
@@ -291,16 +290,14 @@ for (const mode of ["nginx", "dev"]) {
       const org = await browser.evaluate<string>("location.hash.slice(1)");
       for (let i = 10; i < 29; i++) await elsewhere.ok(`/api/orgs/${org}/add`, [`Ladder ${i}`]);
       await press("Next");
-      await shows(/21 free\s+Maßband/);
+      await shows(/21 free\s+Previous\s+Page 2\s+Next\s+Maßband/);
       await site.stop();
-      edit(site.project, "item.ts", "name.toLowerCase()", "[name.length, name]");
+      edit(site.project, "item.ts", "naturalOrder(name)", "[name.length, name]");
       for (const heading of ["OAuth", "A second factor"])
         followSection(site.project, "docs/recipes/product-login.md", heading);
       await site.succeed(["node_modules/typescript/bin/tsc"]);
       await start();
-      await shows(/The list has changed/, "cursor");
-      await press("First");
-      await shows(/21 free\s+Drill/);
+      await shows(/21 free\s+Previous\s+Page 1\s+Next\s+Drill/, "cursor");
       await press("Borrow");
       await shows(/20 free[^]*2 lent/);
       await elsewhere.ok("/auth/revoke-other-sessions", {});
@@ -329,9 +326,9 @@ for (const mode of ["nginx", "dev"]) {
       await shows(/^(?![^]*ben@)/);
       assert.equal(await browser.evaluate("window.question"), "Remove Ben from Acme?");
       await press("Delete organisation");
-      await shows(/Welcome/);
+      await shows(/Welcome[^]*Acme is deleted/);
       await press("Delete account", { password });
-      await shows(/Sign up/);
+      await shows(/Sign up[^]*Your account is deleted/);
     });
 
     test("guessing locks an account", async () => {
@@ -352,13 +349,12 @@ for (const mode of ["nginx", "dev"]) {
     });
 
     if (mode === "nginx")
-      test("when the proxy refuses a request, the page offers another try", async () => {
+      test("when the proxy refuses a request, the page says so and asks again", async () => {
         for (const route of ["get-session", "organization/list"]) {
           writeFiles(root, { [`refusing/auth/${route}`]: "" });
           await browser.visit(site.url);
-          await shows(/Something has gone wrong/, "proxy-refuses");
+          await shows(/The server does not answer/, "proxy-refuses");
           rmSync(join(root, "refusing/auth", route));
-          await press("Try again");
           await shows(/^Studio/);
         }
       });

@@ -18,7 +18,9 @@ export const maceken = "node_modules/maceken/dist/bundle/maceken.js";
 const sites: Site[] = [];
 /** Stands for the mail provider. It adds each mail to the output of the site that the path names. */
 const provider = createServer(async (request, response) => {
-  const mail = new URLSearchParams(await text(request).catch(() => ""));
+  const body = await text(request).catch(() => "");
+  // The projects of earlier releases post a form.
+  const mail = new URLSearchParams(body.startsWith("{") ? JSON.parse(body) : body);
   const { server } = sites[Number(request.url!.slice(1))]!;
   if (server) server.stdout += `Mail to ${mail.get("to")}: [${mail.get("subject")}] ${mail.get("text")}\n`;
   response.end();

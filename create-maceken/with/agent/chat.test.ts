@@ -54,7 +54,7 @@ test("a tool that is declined does not run, and the model learns why", async () 
   assert.match(JSON.stringify(think.mock.calls[1]!.arguments[1].at(-1)), /the user has declined/);
 });
 
-test("a message during an approval declines it with that reason", async () => {
+test("the model learns the reason for which a tool is declined", async () => {
   const think = mock.fn(using(refundCall));
   await using system = await startSystem({ app }, { effects: { app: { think } } });
   const chat = system.client("app/chats")("ann", "1");
@@ -74,7 +74,7 @@ test("a refund that is never confirmed may have been paid, and its repetition ha
     refund.mock.mockImplementation(async () => "Refunded.");
   }
   const [first, second, third] = (await chat.view(20)).entries.filter((entry) => entry.type === "tool");
-  assert.match(first!.result, /socket hang up[^]*may have been done/);
+  assert.match(first!.result, /not answered[^]*may have been done/);
   assert.equal(second!.idempotencyKey, first!.idempotencyKey);
   assert.notEqual(third!.idempotencyKey, first!.idempotencyKey);
 });
@@ -121,6 +121,12 @@ test("in a long chat, the model gets the latest messages, beginning with one of 
     await system.advance("1 s");
   }
   assert.deepEqual(think.mock.calls.at(-1)!.arguments[1][0], { role: "user", content: "Message 6" });
+});
+
+test("a title ends before an emoji that does not fit", async () => {
+  await using system = await startSystem({ app }, { effects: { app: { think: using(findCall) } } });
+  await system.client("app/chats")("ann", "1").say(`${"a".repeat(77)}👩‍🔧 and more`);
+  assert.equal((await system.client("app/users")("ann").home(1)).chats[0]!.title, "a".repeat(77));
 });
 
 test("each user has a list of their own chats, with the latest first", async () => {

@@ -23,6 +23,8 @@ export interface TextEntry {
   readonly type: "user" | "assistant" | "notice" | "failure";
   text: string;
   reasoning?: string;
+  /** The technical reason for a failure. */
+  cause?: string;
 }
 export interface ToolEntry {
   readonly type: "tool";
@@ -40,6 +42,11 @@ interface Decision {
 
 const count = z.number().int().min(1).max(1_000);
 const message = z.string().trim().min(1).max(20_000, "The message is too long. Keep it under 20,000 characters.");
+
+/** At most 80 code units, and no part of an emoji. */
+function titleOf(text: string): string {
+  return text.slice(0, new Intl.Segmenter("en").segment(text).containing(80)?.index) || "…";
+}
 
 // One service for each user: users/ann.
 export class User extends Service {
@@ -95,9 +102,9 @@ export class Chat extends Service<typeof effects> {
   }
 
   say(text: string): void {
-    if (this.state !== "idle") throw new Rejection("Wait for the answer, or stop it.");
+    if (this.state !== "idle") throw new Rejection("Wait for the answer, or stop it.", { code: "BUSY" });
     if (this.entries.length >= maxEntries) throw new Rejection("This chat is full. Start a new one.");
-    this.title ||= text.slice(0, 80);
+    this.title ||= titleOf(text);
     this.saidAt = this.turn.now();
     this.entries.push({ type: "user", text });
     this.history.push({ role: "user", content: text });
@@ -161,7 +168,7 @@ export class Chat extends Service<typeof effects> {
       const last = this.entries.at(-1);
       if (last?.type === "tool" && last.state === "asking") Object.assign(last, { state: "skipped", result: "Not run." });
       if (last?.type === "tool" && last.state === "running") Object.assign(last, { state: "unknown", result: doubt });
-      this.notify(`The answer has failed: ${(error as Error).message}`, "failure");
+      this.fail(error);
     }
     this.approval = undefined;
     this.state = "idle";
@@ -177,7 +184,7 @@ export class Chat extends Service<typeof effects> {
       reply = await this.thinking;
     } catch (error) {
       if (entry.text !== "") this.history.push({ role: "assistant", content: entry.text });
-      if (this.state !== "stopping") this.notify(`The model has failed: ${(error as Error).message}`, "failure");
+      if (this.state !== "stopping") this.fail(error);
       return true;
     } finally {
       this.thinking = undefined;
@@ -194,7 +201,7 @@ export class Chat extends Service<typeof effects> {
     // The SDK's own result for an invalid call also needs another step.
     const isFinished = reply.calls.length === 0 && reply.messages.at(-1)?.role !== "tool";
     if (isFinished && entry.text.trim() === "" && this.entries.at(-2)?.type !== "tool")
-      this.notify("The model has sent an empty answer.", "failure");
+      this.fail(new Error("the model has sent an empty answer"));
     return isFinished;
   }
 
@@ -234,7 +241,10 @@ export class Chat extends Service<typeof effects> {
       // Only a refusal proves that nothing was done. After any other error, just the confirmation may be lost.
       const isCertain = onlyReads.has(call.toolName) || (error instanceof Rejection && error.details !== outcomeUnknown);
       entry.state = isCertain ? "failed" : "unknown";
-      entry.result = isCertain ? (error as Error).message : `${(error as Error).message}\n${doubt}`;
+      // Only a Rejection speaks to users.
+      const reason = error instanceof Rejection ? error.message : "The other system has not answered.";
+      if (!(error instanceof Rejection)) this.turn.log.warn(`${call.toolName} has failed: ${(error as Error).message}`);
+      entry.result = isCertain ? reason : `${reason}\n${doubt}`;
     }
     return entry;
   }
@@ -248,8 +258,12 @@ export class Chat extends Service<typeof effects> {
     return earlier?.state === "unknown" ? earlier.idempotencyKey : `${this.turn.now()}-${this.turn.random()}`;
   }
 
-  private notify(text: string, type: "notice" | "failure" = "notice"): void {
-    this.entries.push({ type, text });
+  private notify(text: string): void {
+    this.entries.push({ type: "notice", text });
+  }
+
+  private fail(error: unknown): void {
+    this.entries.push({ type: "failure", text: "The assistant could not finish its answer.", cause: (error as Error).message });
   }
 
   /** Cuts before a message of the user, so that no tool call loses its result. */

@@ -46,11 +46,11 @@ async function chatWith(...listeners: RequestListener[]) {
   process.env["MODEL_URL"] = `${url.replace("//", "//my%2Fkey@")}?model=my-model&api-version=2`;
   const chat = node.client("chats")("ann", String(++chats));
   await chat.say("Hello");
-  /** The entries after the user's message, once the answer has ended or shows this text. */
+  /** The entries after the user's message, with the cause in place of a failure, once the answer has ended or shows this text. */
   async function shown(text?: string): Promise<string[]> {
     for (; ; await sleep(10)) {
       const { state, entries } = await chat.view(10);
-      const texts = entries.map((entry) => (entry.type === "tool" ? entry.result : entry.text));
+      const texts = entries.map((entry) => (entry.type === "tool" ? entry.result : (entry.cause ?? entry.text)));
       if (state === "idle" || texts.includes(text!)) return texts.slice(1).filter(Boolean);
     }
   }
@@ -64,6 +64,24 @@ test("MODEL_URL names the provider, the key and the model, and the page does not
   });
   assert.deepEqual(await shown(), ["/v1/chat/completions?api-version=2 Bearer my/key my-model"]);
   assert.match((await node.client("users")("ann").home(1)).model!, /^my-model at 127\.0\.0\.1:\d+$/);
+});
+
+test("a stream in OpenAI's full form is understood: comments, two calls in fragments, and a last chunk without choices", async () => {
+  const head = { id: "chatcmpl-1", object: "chat.completion.chunk", created: 1, model: "my-model" };
+  const chunk = (delta: object, finish_reason: string | null = null) => ({ ...head, choices: [{ index: 0, delta, finish_reason }], usage: null });
+  const fragments = (index: number) => [
+    chunk({ tool_calls: [{ index, id: `call_${index}`, type: "function", function: { name: "findOrder", arguments: "" } }] }),
+    ...['{"or', 'der":', `${index + 1}}`].map((text) => chunk({ tool_calls: [{ index, function: { arguments: text } }] })),
+  ];
+  const usage = { ...head, choices: [], usage: { prompt_tokens: 9, completion_tokens: 9, total_tokens: 18 } };
+  const chunks = [chunk({ role: "assistant", content: null }), ...fragments(0), ...fragments(1), chunk({}, "tool_calls"), usage];
+  const { shown } = await chatWith(
+    (_request, response) => response.writeHead(200, { "content-type": "text/event-stream" })
+      .end(`: waiting\n\n${chunks.map((each) => `data: ${JSON.stringify(each)}\n\n`).join("")}data: [DONE]\n\n`),
+    // Each call's ID must come back with its result.
+    checks((body) => !/"id":"call_0".*"id":"call_1".*"tool_call_id":"call_0".*"tool_call_id":"call_1"/.test(body) && "a result is missing"),
+  );
+  assert.match((await shown()).join("|"), /^Order 1: [^|]+\|Order 2: [^|]+\|system user assistant tool tool$/);
 });
 
 for (const end of ["destroy", "end"] as const)
@@ -90,14 +108,14 @@ test("Stop closes the connection to the provider, and keeps the text so far", as
 test("a rate limit is shown, and waited out", async () => {
   const startMs = performance.now();
   const { chat, shown } = await chatWith(fails(429, { "retry-after": "2" }), answers({ text: "At last." }));
-  while (!(await chat.view(1)).waiting.includes("status 429: no")) await sleep(10);
+  while (!(await chat.view(1)).waiting.includes("asked again")) await sleep(10);
   assert.deepEqual(await shown(), ["At last."]);
   assert.ok(performance.now() - startMs > 1_900);
 });
 
 test("a wrong key is reported at once, and the chat goes on", async () => {
   const { chat, shown } = await chatWith(fails(401), answers({ text: "Better." }));
-  assert.deepEqual(await shown(), ["The model has failed: status 401: no"]);
+  assert.deepEqual(await shown(), ["status 401: no"]);
   await chat.say("Once more");
   assert.equal((await shown()).at(-1), "Better.");
 });
@@ -125,7 +143,7 @@ for (const reason of ["length", "content_filter", "out_of_memory"])
   test(`an answer that ends with ${reason} runs no tool, and can be tried again`, async () => {
     const call = { index: 0, id: "1", function: { name: "findOrder", arguments: '{"order":17}' } };
     const { chat, shown } = await chatWith(sends(reason, { content: "Half" }, { tool_calls: [call] }), checks(() => false));
-    assert.match((await shown()).join(), /^Half,The model has failed: [^,]+$/);
+    assert.match((await shown()).join(), /^Half,the (answer|provider)[^,]+$/);
     await chat.retry(2);
     await assert.rejects(chat.retry(2), /already/);
     assert.deepEqual(await shown(), ["system user"]);
@@ -152,16 +170,16 @@ for (const [refused, roles] of [["reasoning_content", "system user assistant use
 
 test("an error of another shape reaches the user", async () => {
   const { shown } = await chatWith(checks(() => "there is no such model"));
-  assert.deepEqual(await shown(), ["The model has failed: status 400: there is no such model"]);
+  assert.deepEqual(await shown(), ["status 400: there is no such model"]);
 });
 
 test("an exhausted quota is not tried again", async () => {
   const { shown } = await chatWith((_request, response) =>
     response.writeHead(429).end('{"error":{"message":"no money","code":"insufficient_quota"}}'));
-  assert.deepEqual(await shown(), ["The model has failed: status 429: no money"]);
+  assert.deepEqual(await shown(), ["status 429: no money"]);
 });
 
 test("an empty answer is a failure", async () => {
   const { shown } = await chatWith(sends("stop", { reasoning: "Hm." }));
-  assert.deepEqual(await shown(), ["The model has sent an empty answer."]);
+  assert.deepEqual(await shown(), ["the model has sent an empty answer"]);
 });

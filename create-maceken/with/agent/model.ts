@@ -43,7 +43,7 @@ export const think = effect(
         // The node does not repeat a Rejection, and it waits for `retryAfterMs` before it repeats another error.
         if (isRefusal || isFinal) throw new Rejection(reason);
         const wait = waitMs > 90_000 ? `in ${Math.round(waitMs / 60_000)} minutes` : "shortly";
-        yield { type: "waiting", text: `Trying again ${wait}, after this error: ${reason}` };
+        yield { type: "waiting", text: `The assistant is not available. It will be asked again ${wait}.` };
         throw Object.assign(new Error(reason), waitMs > 0 && { retryAfterMs: waitMs });
       }
     }

@@ -1,7 +1,7 @@
 // The forms for logging in, and for a user's own account.
 import { loginChanged } from "maceken/browser";
-import { useState } from "react";
-import { api, auth, Form, refresh } from "./client.tsx";
+import { useEffect, useState } from "react";
+import { api, auth, Form, notify, refresh } from "./client.tsx";
 import { roleNames, type Invitation } from "./members.tsx";
 
 export type Profile = { id: string; name: string; email: string; emailVerified: boolean };
@@ -30,14 +30,12 @@ export function enter(org = "") {
 }
 
 /** Says what has become of a mailed link. */
-export function Notice({ query, user }: { query: URLSearchParams; user?: Profile }) {
-  if (query.get("error") === "LOG_IN_FIRST") return <p role="alert">Log in, and then open the link again.</p>;
-  if (query.get("error") === "MK_NOT_UNIQUE") return <p role="alert">That address now has an account of its own.</p>;
-  if (query.has("error")) return <p role="alert">That has not worked, or the link has expired. Try again.</p>;
-  if (query.has("reset") && !user) return <p role="status">Your password is changed. You can log in now.</p>;
-  if (!query.has("address") || !user) return null;
-  const isChanged = query.get("address") === user.email;
-  return <p role="status">{isChanged ? "Your address is changed." : "Now open the link that we have sent to your new address."}</p>;
+export function outcomeOfLink(query: URLSearchParams, user?: Profile): string | undefined {
+  if (query.get("error") === "LOG_IN_FIRST") return "Log in, and then open the link again.";
+  if (query.get("error") === "MK_NOT_UNIQUE") return "That address now has an account of its own.";
+  if (query.has("error")) return "That has not worked. If you came by a link, it has been used, or has expired.";
+  if (!query.has("address") || !user) return undefined;
+  return query.get("address") === user.email ? "Your address is changed." : "Now open the link that we have sent to your new address.";
 }
 
 function Forgotten({ address }: { address?: string }) {
@@ -50,11 +48,10 @@ function Forgotten({ address }: { address?: string }) {
   );
 }
 
-export function Login({ query }: { query: URLSearchParams }) {
+export function Login() {
   return (
     <>
       <h1>{document.title}</h1>
-      <Notice query={query} />
       <section>
         <h2>Log in</h2>
         <Form label="Log in" send={(fields) => logIn(fields).then(() => enter(location.hash.slice(1)))}>{email}{loginFields}</Form>
@@ -101,17 +98,19 @@ export function Arrival({ token, link, user }: { token: string; link: Link; user
   );
 }
 
-export function NewPassword({ token }: { token: string }) {
+export function NewPassword({ token, link }: { token: string; link: Link }) {
   async function send(fields: object) {
     await auth("reset-password", { ...fields, token });
-    location.replace("/?reset");
+    enter();
+    notify(`The password of ${link.email} is changed. You can log in with it now.`);
   }
   return (
     <>
       <h1>{document.title}</h1>
       <section>
         <h2>Choose a password</h2>
-        <Form label="Save" send={send}>{newPassword("newPassword")}</Form>
+        <p>This is for the account {link.email}.</p>
+        <Form label="Save" send={send}>{knownEmail(link.email)}{newPassword("newPassword")}</Form>
       </section>
       <a href="/">Back</a>
     </>
@@ -133,15 +132,17 @@ export function Unconfirmed({ user }: { user: Profile }) {
 type Session = { id: string; token: string; createdAt: string; ipAddress?: string; userAgent?: string };
 
 /** Shows where the user is logged in, and ends the other sessions. */
-function Sessions() {
+function Sessions({ user }: { user: Profile }) {
   const [{ ownId, sessions }, setShown] = useState({ ownId: "", sessions: [] as Session[] });
   async function load() {
     const sessions = await auth<Session[]>("list-sessions");
     setShown({ ownId: (await auth<{ session: Session }>("get-session")).session.id, sessions });
   }
+  // After each change of a session, the page gets the user again. It also notices if that was this session.
+  useEffect(() => { if (ownId) load().catch(() => {}); }, [user]);
   return (
     <section>
-      <Form label="Show your logins" send={load} />
+      {!ownId && <Form label="Show your logins" send={load} />}
       {sessions.map(({ id, token, createdAt, ipAddress, userAgent }) => (
         <article key={id}>
           <b>{new Date(createdAt).toLocaleString()} {ipAddress}<small>{userAgent}</small></b>
@@ -168,9 +169,10 @@ export function Account({ user }: { user: Profile }) {
         send={(fields) => auth("change-password", fields).then(() => loginChanged(api)).then(refresh)}>
         {knownEmail(user.email)}{password("currentPassword")}{newPassword("newPassword")}
       </Form>
-      <Sessions />
+      <Sessions user={user} />
       <Form label="Delete account" look="danger"
-        send={(fields) => confirm("Delete your account for good?") && auth("delete-user", fields).then(() => enter())}>
+        send={(fields) => confirm("Delete your account for good?") &&
+          auth("delete-user", fields).then(() => enter()).then(() => notify("Your account is deleted."))}>
         {knownEmail(user.email)}
         <label>Password, if you have one <input name="password" type="password" autoComplete="current-password" /></label>
       </Form>

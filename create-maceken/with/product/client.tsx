@@ -1,31 +1,40 @@
-// What all components share: the typed client, the login's routes, and errors in words for users.
-import { browserClient, CallError } from "maceken/browser";
+// What all components share: the two clients, forms, and errors in words for users.
+import { browserClient, CallError, loginChanged, loginClient } from "maceken/browser";
 import { useEffect, useState, type ReactNode } from "react";
 import type product from "./app.ts";
 
-// List the kinds below `orgs` that the page calls. The client finds any other path too, but after a 404 in the console.
-export const api = browserClient<typeof product>("/api", { paths: ["orgs/:org/items/:id", "orgs/:org/members/:user"] });
+// Both clients repeat a request until it is answered, and it takes effect once. After a reload, they report what has become of it.
+export const api = browserClient<typeof product>("/api", {
+  // List the kinds below `orgs` that the page calls. The client finds any other path too, but after a 404 in the console.
+  paths: ["orgs/:org/items/:id", "orgs/:org/members/:user"],
+  keep: "product",
+  onKept: (_call, error) => reportKept(error),
+});
+export const auth = loginClient("/auth", (_route, error) => {
+  reportKept(error);
+  loginChanged(api);
+});
 
-/** Calls a route of Better Auth: by POST if there are fields, and otherwise by GET. */
-export async function auth<Answer>(route: string, fields?: object): Promise<Answer> {
-  const post = fields && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(fields) };
-  const response = await fetch(`/auth/${route}`, post);
-  if (response.ok) return response.json();
-  const error = await response.json().catch(() => null);
-  // Some plugins give their refusals only a message.
-  throw new CallError(response.status, error && { code: error.message, ...error });
+function reportKept(error: CallError | undefined) {
+  notify(error ? `Your last change before the reload has not worked. ${inWords(error)}` : "Your last change before the reload was made.");
 }
 
 /** Makes page.tsx ask again who is logged in, and draw the page. */
 export const refresh = () => void dispatchEvent(new Event("refresh"));
+
+/** Shows a text that belongs to no form, until the user goes on. */
+export const notify = (text = "") => void (document.querySelector("#notice")!.textContent = text);
+for (const event of ["submit", "hashchange"]) addEventListener(event, () => notify(), true);
+document.querySelector("#notice")!.addEventListener("click", () => notify());
 
 const words: Record<string, string> = {
   MK_NOT_UNIQUE: "This exists already.",
   MK_NO_SUCH_KEY: "This no longer exists.",
   MK_ERASED: "This no longer exists.",
   MK_TOO_LARGE: "This is too long.",
-  MK_CURSOR_INVALID: "The list has changed. Go back to its first page.",
   MK_UNAUTHENTICATED: "Log in again.",
+  UNAUTHORIZED: "Log in again.",
+  NOT_RUN: "Nothing was changed, so you can enter it again.",
   INVALID_EMAIL_OR_PASSWORD: "The address or password is wrong.",
   INVITATION_NOT_FOUND: "This invitation is no longer valid.",
   VALIDATION_ERROR: "Check what you have entered.",
@@ -37,10 +46,11 @@ const words: Record<string, string> = {
 
 /** Your Rejections and schemas speak to users, but the node's own messages are for developers. */
 function inWords(error: unknown): string {
-  const fallback = "Something has gone wrong. Try again in a moment.";
+  const isUndone = error instanceof CallError && error.certainlyDidNotRun;
+  const fallback = `Something has gone wrong. ${isUndone ? "Nothing was changed." : "Check whether this was done before you repeat it."}`;
   if (!(error instanceof CallError)) return fallback;
   const { code, status, message, details } = error;
-  if (status === 429) return "Too many attempts. Try again later.";
+  if (status === 429 && isUndone) return "Too many attempts. Try again later.";
   if (code === "MK_ARGUMENTS_INVALID") return (details as { message: string }[] | undefined)?.[0]?.message ?? fallback;
   return words[code] ?? (code.startsWith("MK_") || status >= 500 ? fallback : message);
 }
@@ -68,33 +78,50 @@ type FormProps = {
 const contentOf = (form: HTMLFormElement) =>
   JSON.stringify([...new FormData(form).values()].map((value) => (value instanceof File ? value.name : value)));
 
+/** Ignores the same content until its outcome is known. Other content may follow at once, and typing replaces what has been sent. */
 export function Form({ label, send, done = "", look, children }: FormProps) {
   const [problem, setProblem] = useState("");
   const [note, setNote] = useState("");
-  const [isBusy, setBusy] = useState(false);
+  const [isWaiting, setWaiting] = useState(false);
+  // For each content that is on its way, the fields in which the user has typed since.
+  const [pending] = useState(() => new Map<string, Set<unknown>>());
   async function submit(form: HTMLFormElement) {
+    const [sent, fields] = [contentOf(form), Object.fromEntries(new FormData(form)) as Record<string, string>];
+    if (pending.has(sent)) return pending.get(sent)!.clear();
+    const edited = new Set<unknown>();
+    function replaceSent({ target }: Event) {
+      const field = target as HTMLInputElement;
+      if (!edited.has(field) && field.value === fields[field.name]) field.value = "";
+      edited.add(field);
+    }
+    pending.set(sent, edited);
+    form.addEventListener("beforeinput", replaceSent);
+    form.ariaBusy = "true";
+    const timer = setTimeout(setWaiting, 2_000, true);
     setProblem("");
     setNote("");
-    setBusy(true);
-    const sent = contentOf(form);
     try {
-      await send(Object.fromEntries(new FormData(form)) as Record<string, string>);
-      // The user may have begun the next entry.
-      if (contentOf(form) === sent) form.reset();
+      await send(fields);
+      if (edited.size === 0 && contentOf(form) === sent) form.reset();
       setNote(done);
     } catch (error) {
-      setProblem(inWords(error));
+      // A live change may have taken the form's row away.
+      (form.isConnected ? setProblem : notify)(inWords(error));
       refreshIfDenied(error);
     }
-    setBusy(false);
+    clearTimeout(timer);
+    form.removeEventListener("beforeinput", replaceSent);
+    pending.delete(sent);
+    form.ariaBusy = String(pending.size > 0);
+    if (pending.size === 0) setWaiting(false);
   }
   // A row can move under the pointer, so a button without fields is "steady": see public/steady.js.
   return (
     <form onSubmit={(event) => { event.preventDefault(); void submit(event.currentTarget); }}>
       {children}
-      <button className={children ? look : `steady ${look ?? ""}`} disabled={isBusy}>{label}</button>
+      <button className={children ? look : `steady ${look ?? ""}`} onClick={(event) => event.detail > 1 && event.preventDefault()}>{label}</button>
       {problem && <p role="alert">{problem}</p>}
-      {note && <p role="status">{note}</p>}
+      {(isWaiting || note) && <p role="status">{isWaiting ? "There is no answer yet. The page keeps asking, so do not enter this again." : note}</p>}
     </form>
   );
 }

@@ -1,35 +1,25 @@
-import { useLive } from "maceken/react";
-import { useState } from "react";
-import { api, Form, Problem } from "./client.tsx";
+import { api, Form } from "./client.tsx";
+import { EditItem } from "./edit-item.tsx";
+import type { Person } from "./member.ts";
+import { Table } from "./table.tsx";
 
-export function Items({ org, status, nameOf }: {
+export function Items({ org, status, me, nameOf }: {
   org: string;
   status: "free" | "lent";
+  me: Person;
   nameOf(userId: string): string;
 }) {
-  const [[search, after], show] = useState<[string, string?]>([""]);
-  const query = api.orgs(org).items.live(status, search, after);
-  const { value, error } = useLive(query, { keepPrevious: true });
-  return (
-    <section>
-      <h2>{value?.total} {status} {value?.isStale && "(updating)"}</h2>
-      <input type="search" placeholder="Search" maxLength={100}
-        onChange={(event) => show([event.target.value])} />
-      <Problem error={error} />
-      {value?.rows.map(({ id, name, borrower }) => (
-        <article key={id}>
-          <b>{name}</b> {borrower && nameOf(borrower)}
-          <Form
-            label={borrower ? "Return" : "Borrow"}
-            send={() => borrower
-              ? api.items(org, id).giveBack()
-              : api.orgs(org).borrow([id])}
-          />
-        </article>
-      ))}
-      {after && <button onClick={() => show([search])}>First</button>}
-      {value?.next &&
-        <button onClick={() => show([search, value.next])}>Next</button>}
-    </section>
-  );
+  const isAdmin = me.role === "admin";
+  return <Table title={status}
+    query={(search, after) => api.orgs(org).items.live(status, search, after)}
+    row={({ id, name, borrower, loan }) => (
+      <article key={`${id} ${loan}`}>
+        <b>{name}</b> {borrower && nameOf(borrower)}
+        {!borrower &&
+          <Form label="Borrow" send={() => api.orgs(org).borrow([id])} />}
+        {borrower && (isAdmin || borrower === me.id) && <Form label="Return"
+          send={() => api.items(org, id).giveBack(loan)} />}
+        {isAdmin && <EditItem org={org} id={id} name={name} />}
+      </article>
+    )} />;
 }

@@ -16,7 +16,7 @@ export function createLogin(node: () => ProductNode, siteUrl: string, secret: st
     rights,
     store: (options) => node().client("logins", options)("main"),
     guesses: (account) => node().client("guesses")(account),
-    sendMail: (mail) => node().client("mailer").send(mail.to, ...wordsOf(mail)),
+    sendMail: (mail) => node().client("mailer", { idempotencyKey: mail.idempotencyKey }).send(mail.to, ...wordsOf(mail)),
     expireUnused: true, // Deletes expired invitations, and accounts that nobody has confirmed or used.
     organization: { membershipLimit: 100 },
     plugins: [

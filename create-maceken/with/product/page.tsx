@@ -3,14 +3,13 @@ import { CallError } from "maceken/browser";
 import { useLive } from "maceken/react";
 import { useEffect, type ReactNode } from "react";
 import { createRoot } from "react-dom/client";
-import { Account, Arrival, enter, Login, NewPassword, Notice, Unconfirmed, type Link, type Profile } from "./account.tsx";
-import { api, auth, Form, Problem, refresh } from "./client.tsx";
+import { Account, Arrival, enter, Login, NewPassword, outcomeOfLink, Unconfirmed, type Link, type Profile } from "./account.tsx";
+import { api, auth, Form, notify, Problem, refresh } from "./client.tsx";
 import { Items } from "./items.tsx";
 import type { Person } from "./member.ts";
 import { isOpen, Members, Organisations, type Invitation, type Organisation } from "./members.tsx";
 
-function Home({ org, me, members }: { org: Organisation; me: Person; members: readonly Person[] }) {
-  const nameOf = (userId: string) => members.find(({ id }) => id === userId)?.name ?? "somebody else";
+function Home({ org, me, nameOf }: { org: Organisation; me: Person; nameOf(userId: string): string }) {
   return (
     <>
       {me.role === "admin" && (
@@ -18,19 +17,32 @@ function Home({ org, me, members }: { org: Organisation; me: Person; members: re
           <label>New item <input name="name" required maxLength={100} /></label>
         </Form>
       )}
-      <Items org={org.id} status="free" nameOf={nameOf} />
-      <Items org={org.id} status="lent" nameOf={nameOf} />
+      <Items org={org.id} status="free" me={me} nameOf={nameOf} />
+      <Items org={org.id} status="lent" me={me} nameOf={nameOf} />
     </>
   );
 }
 
 function Tenant({ org, user, invited }: { org: Organisation; user: Profile; invited: Invitation[] }) {
-  const { value: members, error } = useLive(api.members(org.id, user.id).all.live());
+  const own = api.members(org.id, user.id);
+  const { value: members, error } = useLive(own.all.live());
   const me = members?.find(({ id }) => id === user.id);
-  // The open invitations and the user's organisations change together with the members.
-  useEffect(() => { if (members || error) refresh(); }, [members?.length, me?.role, String(error)]);
+  const { value: former } = useLive(me?.role === "admin" ? own.former.live() : undefined);
   if (!members || !me) return <Problem error={error} />;
-  return <><Home org={org} me={me} members={members} /><Members org={org} me={me} members={members} invited={invited} /></>;
+  function nameOf(userId: string) {
+    const gone = former?.find(({ id }) => id === userId);
+    return members!.find(({ id }) => id === userId)?.name ?? (gone ? `${gone.name} (no longer a member)` : "a former member");
+  }
+  return <><Home org={org} me={me} nameOf={nameOf} /><Members org={org} me={me} members={members} invited={invited} /></>;
+}
+
+const outageNotice = <p id="outage" role="alert">The server does not answer, so this page may be out of date. It reconnects by itself.</p>;
+
+/** Keeps all that comes from the login live: the user, their organisations, invitations and sessions. */
+function Connection({ user }: { user: Profile }) {
+  const { value, error, outage } = useLive(api.contacts(user.id).changes.live());
+  useEffect(() => { if (value !== undefined || error) refresh(); }, [value, String(error)]);
+  return outage && outageNotice;
 }
 
 async function invitationsOf(org: Organisation): Promise<Invitation[]> {
@@ -38,19 +50,37 @@ async function invitationsOf(org: Organisation): Promise<Invitation[]> {
   return role === "admin" ? auth(`organization/list-invitations?organizationId=${org.id}`) : [];
 }
 
-async function load(): Promise<ReactNode> {
+/** Returns the form behind a mailed link. A link that has no more use leaves the URL, and the user is told why. */
+async function formOfLink(user?: Profile): Promise<ReactNode> {
   const query = new URLSearchParams(location.search);
-  if (query.has("token")) return <NewPassword token={query.get("token")!} />;
-  // This also renews the session, so a login lasts until a week after the last visit.
-  const user = (await auth<{ user: Profile } | null>("get-session"))?.user;
-  const token = query.get("link");
+  const token = query.get("token") ?? query.get("link");
+  let outcome = outcomeOfLink(query, user);
+  let hash = location.hash;
   try {
-    if (token) return <Arrival token={token} link={await auth<Link>("read-link", { token })} user={user} />;
+    const link = token && (await auth<Link>(`read-link?token=${encodeURIComponent(token)}`));
+    if (link && query.has("token")) return <NewPassword token={token} link={link} />;
+    if (link && (link.invitation || !link.hasAccount)) return <Arrival token={token} link={link} user={user} />;
+    if (link) outcome = `This link has been used: ${link.email} has an account.`;
   } catch (error) {
     if (!(error instanceof CallError && error.code === "INVALID_TOKEN")) throw error;
-    query.set("error", error.code);
+    const org = (error.details as { organizationId?: string }).organizationId;
+    const isMember = user && (await auth<Organisation[]>("organization/list")).some(({ id }) => id === org);
+    if (isMember || (org && !user)) hash = `#${org}`;
+    outcome = isMember ? "You are already a member." : "This link has been used or withdrawn, or has expired.";
   }
-  if (!user) return <Login query={query} />;
+  if (!outcome) return undefined;
+  history.replaceState(null, "", `/${hash}`);
+  return notify(outcome);
+}
+
+/** The users and organisations that this page has shown together. */
+const visited = new Set<string>();
+
+async function load(): Promise<ReactNode> {
+  // This also renews the session, so a login lasts until a week after the last visit.
+  const user = (await auth<{ user: Profile } | null>("get-session"))?.user;
+  const form = await formOfLink(user);
+  if (form || !user) return form ?? <Login />;
   const [orgs, invitations] = await Promise.all([
     auth<Organisation[]>("organization/list"),
     user.emailVerified ? auth<Invitation[]>("organization/list-user-invitations") : [],
@@ -59,13 +89,15 @@ async function load(): Promise<ReactNode> {
   if (!location.hash && orgs[0]) history.replaceState(null, "", `#${orgs[0].id}`);
   const org = orgs.find(({ id }) => `#${id}` === location.hash);
   const invited = org ? await invitationsOf(org) : [];
+  if (org) visited.add(user.id + location.hash);
+  const not = visited.has(user.id + location.hash) ? "no longer" : "not";
   return (
     <div key={`${user.id} ${org?.id}`}>
       <header><h1>{org?.name ?? "Welcome"}</h1> {user.email} <Form label="Log out" send={() => auth("sign-out", {}).then(() => enter())} /></header>
-      <Notice query={query} user={user} />
+      <Connection user={user} />
       {!user.emailVerified && <Unconfirmed user={user} />}
-      {location.hash && !org && <p role="alert">You are no longer a member of that organisation. <a href="/">Continue</a></p>}
-      <Organisations orgs={orgs} invitations={invitations.filter(isOpen)} />
+      {location.hash && !org && <p role="alert">You are {not} a member of that organisation. <a href="/">Continue</a></p>}
+      <Organisations orgs={orgs} current={org} invitations={invitations.filter(isOpen)} />
       {org && <Tenant org={org} user={user} invited={invited.filter(isOpen)} />}
       <Account user={user} />
     </div>
@@ -80,7 +112,9 @@ let latest: Promise<ReactNode>;
 async function show() {
   const loading = load();
   latest = loading;
+  const timer = setTimeout(() => latest === loading && root.render(<>{outageNotice}{page}</>), 3_000);
   const [result] = await Promise.allSettled([loading]);
+  clearTimeout(timer);
   if (latest !== loading) return;
   if (result.status === "fulfilled") page = result.value;
   const retry = result.status === "rejected" && <Form label="Try again" send={show}><Problem error={result.reason} /></Form>;

@@ -11,6 +11,15 @@ function chosenFilter() {
   return { search: search.value, priority: priority.value || undefined, minMinutes: Number(minMinutes.value) };
 }
 
+/** Rejections and schemas speak to customers, but the node's own messages are for developers. */
+function inWords({ code, message, details, certainlyDidNotRun }) {
+  if (code === "MK_ARGUMENTS_INVALID" && details?.[0]) return details[0].message;
+  if (code === "MK_GUARDED") return "The help desk is being deleted.";
+  if (code === "MK_NO_SUCH_KEY" || code === "MK_ERASED") return "This no longer exists.";
+  if (!code?.startsWith("MK_")) return message;
+  return `Something has gone wrong. ${certainlyDidNotRun ? "Nothing was changed." : "Check whether this was done before you repeat it."}`;
+}
+
 /** Returns the ID of the organisation that has this key, as login.ts computes it, and a client that sends the key. */
 async function connect(accessKey) {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(accessKey)), 0, 16);
@@ -19,55 +28,88 @@ async function connect(accessKey) {
   const api = browserClient("/nodes/helpdesk", {
     headers: { authorization: `Bearer ${accessKey}` },
     paths: ["orgs/:org/tickets/:id"],
+    // A call is repeated until it is answered, also after a reload, and runs once.
+    keep: `helpdesk ${org}`,
+    onKept({ method }, error) {
+      if (error) notify(`Your last change before the reload has not worked. ${inWords(error)}`);
+      else if (method === "leave") reloadWith(null, "The help desk is deleted.");
+      else if (method !== "csv") notify("Your last change before the reload was made.");
+    },
   });
   return { api, org };
 }
 
-/** Makes an event handler that disables its button while `run` waits, and shows the error if it fails. */
-const action = (run) => async (event) => {
-  event.preventDefault();
-  const button = event.submitter ?? event.currentTarget;
-  button.disabled = true;
-  notify("");
-  try {
-    await run(event.target);
-  } catch (error) {
-    const mayHaveRun = error.code === "MK_CLIENT_UNREACHABLE" && !error.certainlyDidNotRun;
-    notify(mayHaveRun ? `There was no answer, so check whether this was done. (${error.message})` : error.message);
-  } finally {
-    button.disabled = false;
-  }
-};
+const waiting = "There is no answer yet. The page keeps asking, so do not enter this again.";
 
-function showWelcome() {
-  $("welcome").hidden = false;
-  // All tries have the same key, so a try whose answer was lost leaves no help desk that nobody can enter.
-  const accessKey = crypto.randomUUID();
-  $("sign-up").onsubmit = action(async (form) => {
-    const { api, org } = await connect(accessKey);
-    try {
-      await api.orgs(org).signUp(form.organisation.value, form.email.value);
-    } catch (error) {
-      if (error.code !== "MK_GUARDED") throw error;
-    }
-    $("access-key").textContent = accessKey;
-    $("new-key").hidden = false;
-    await showDesk(accessKey);
-  });
-  $("log-in").onsubmit = action((form) => showDesk(form.accessKey.value.trim()));
+/** Says so if `run` takes long, and shows its error. No button is disabled meanwhile, because it would lose the focus. */
+async function perform(run) {
+  notify("");
+  const timer = setTimeout(notify, 2_000, waiting);
+  try {
+    await run();
+    if ($("notice").textContent === waiting) notify("");
+  } catch (error) {
+    notify(inWords(error));
+  }
+  clearTimeout(timer);
 }
 
-/** Reloads the page, so that nothing of this customer stays in it. */
-function logOut(notice = "") {
-  sessionStorage.removeItem("accessKey");
+/** Makes a form's handler, which ignores the same content until its outcome is known. Typing replaces the text that was sent. */
+function submitting(send) {
+  const pending = new Set();
+  return async (event) => {
+    event.preventDefault();
+    const form = event.target;
+    const content = JSON.stringify([...new FormData(form)]);
+    if (pending.has(content)) return;
+    pending.add(content);
+    form.ariaBusy = "true";
+    form.querySelector("input:not([hidden])").select();
+    await perform(() => send(form));
+    pending.delete(content);
+    form.ariaBusy = `${pending.size > 0}`;
+  };
+}
+
+/** Logs in, or out with null. It reloads the page, so that nothing of another customer stays in it. */
+function reloadWith(accessKey, notice = "") {
+  if (accessKey === null) sessionStorage.clear();
+  else sessionStorage.setItem("accessKey", accessKey);
   sessionStorage.setItem("notice", notice);
   location.reload();
 }
 
-async function showDesk(accessKey) {
-  if (!/^[0-9a-f-]{36}$/.test(accessKey)) throw new Error("This is not an access key.");
-  sessionStorage.setItem("accessKey", accessKey);
+async function prepareWelcome() {
+  // All tries have the same key, so a try whose answer was lost leaves no help desk that nobody can enter.
+  const accessKey = crypto.randomUUID();
   const { api, org } = await connect(accessKey);
+  $("sign-up").onsubmit = submitting(async (form) => {
+    // After a reload, the page has the key and goes on with the call.
+    for (const name of ["accessKey", "newKey"]) sessionStorage.setItem(name, accessKey);
+    try {
+      await api.orgs(org).signUp(form.organisation.value, form.email.value);
+    } catch (error) {
+      if (error.code === "MK_ARGUMENTS_INVALID") sessionStorage.clear();
+      if (error.code !== "MK_GUARDED") throw error;
+    }
+    reloadWith(accessKey);
+  });
+  $("log-in").onsubmit = submitting((form) => {
+    const given = form.accessKey.value.trim();
+    if (!/^[0-9a-f-]{36}$/.test(given)) throw new Error("This is not an access key.");
+    reloadWith(given);
+  });
+}
+
+function show(view) {
+  for (const id of ["welcome", "desk"]) $(id).hidden = id !== view;
+}
+
+async function showDesk(accessKey) {
+  const { api, org } = await connect(accessKey);
+  const missing = `No help desk has this access key: ${accessKey}`;
+  $("access-key").textContent = accessKey;
+  $("new-key").hidden = sessionStorage.getItem("newKey") !== accessKey;
   const tabs = document.querySelectorAll("[data-status]");
   let stopListening = () => {};
   let typingPause;
@@ -82,23 +124,33 @@ async function showDesk(accessKey) {
       typingPause = setTimeout(() => listen(status, []), 150);
     };
     stopListening();
+    $("tickets").ariaBusy = "true";
+    let isDrawn = false;
     stopListening = live.subscribe(() => {
-      const { value, error, isFresh } = live.now();
-      if (error?.code === "MK_NO_SUCH_KEY")
-        return logOut($("desk").hidden ? "No help desk has this access key." : "The help desk is deleted.");
+      const { value, error, isFresh, outage } = live.now();
+      // The node may have other data only for now, so the page keeps the key, and goes on listening.
+      if (error?.code === "MK_NO_SUCH_KEY" || error?.code === "MK_ERASED") {
+        if (!$("desk").hidden) notify(missing);
+        return show("welcome");
+      }
       // A deployment has changed the order of the tickets, so the cursors no longer mark their pages.
       if (error?.code === "MK_CURSOR_INVALID") return listen(status, []);
-      $("connection").textContent = error?.message ?? (isFresh ? "Live" : "Connecting…");
+      const state = outage ? "Connecting… The node does not answer." : isFresh ? "Live" : "Connecting…";
+      $("connection").textContent = error ? inWords(error) : state;
       $("connection").classList.toggle("live", isFresh && error === undefined);
+      $("tickets").ariaBusy = `${!isFresh}`;
+      // The rows of another filter or page would pass for the result.
+      if (!isDrawn && (outage || error)) $("tickets").replaceChildren();
       if (value === undefined) return;
       if (value.rows.length === 0 && cursors.length > 0) return listen(status, cursors.slice(0, -1));
+      if ($("notice").textContent === missing) notify("");
+      isDrawn = true;
       draw(value, status, cursors);
     });
   }
 
   function draw({ name, counts, minutes, rows, next }, status, cursors) {
-    $("welcome").hidden = true;
-    $("desk").hidden = false;
+    show("desk");
     $("name").textContent = name;
     for (const tab of tabs) {
       tab.ariaPressed = `${tab.dataset.status === status}`;
@@ -138,9 +190,11 @@ async function showDesk(accessKey) {
       timeStyle: "short",
     });
     const ticket = api.tickets(org, id);
-    row.querySelector(".work").onclick = action(() => ticket.work(15));
+    row.querySelector(".work").onclick = () => perform(() => ticket.work(15));
+    row.querySelector(".unwork").onclick = () => perform(() => ticket.work(-15));
     row.querySelector(".toggle").textContent = status === "closed" ? "Reopen" : "Close";
-    row.querySelector(".toggle").onclick = action(() => (status === "closed" ? ticket.reopen() : ticket.close()));
+    row.querySelector(".toggle").onclick = () =>
+      perform(() => (status === "closed" ? ticket.reopen() : ticket.close()));
     return row;
   }
 
@@ -158,28 +212,28 @@ async function showDesk(accessKey) {
 
   for (const tab of tabs) tab.onclick = () => listen(tab.dataset.status, []);
   $("filter").onsubmit = (event) => event.preventDefault();
-  $("open").onsubmit = action(async (form) => {
+  $("open").onsubmit = submitting(async (form) => {
     const title = form.subject.value;
     await api.orgs(org).open(title, form.priority.value);
     if (form.subject.value === title) form.reset(); // the user may already be typing the next one
     $("filter").reset(); // so that the new ticket shows
     listen("open", []);
   });
-  $("export").onclick = action(download);
-  $("log-out").onclick = () => logOut();
+  $("export").onclick = () => perform(download);
+  $("log-out").onclick = () => reloadWith(null);
   $("delete").onclick = () => $("confirm").showModal();
-  // The live query reports the deletion, here and in every other window.
-  $("leave").onclick = action(() =>
-    api
-      .orgs(org)
-      .leave()
-      .finally(() => $("confirm").close()),
-  );
+  $("leave").onclick = () =>
+    perform(async () => {
+      await api.orgs(org).leave();
+      reloadWith(null, "The help desk is deleted.");
+    });
+  show("desk");
   listen("open", []);
 }
 
 notify(sessionStorage.getItem("notice"));
 sessionStorage.removeItem("notice");
 const savedKey = sessionStorage.getItem("accessKey");
-if (savedKey === null) showWelcome();
+await prepareWelcome();
+if (savedKey === null) show("welcome");
 else await showDesk(savedKey);
