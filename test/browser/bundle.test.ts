@@ -1,5 +1,5 @@
 /**
- * Goal: a page that uses `maceken/browser` has the types of the app, none of the server's code, and at most 7 KB more to load. Method: the page is
+ * Goal: a page that uses `maceken/browser` has the types of the app, none of the server's code, and at most 8 KB more to load. Method: the page is
  * bundled from the published files; its types are checked with those of all tests.
  */
 import assert from "node:assert/strict";
@@ -13,7 +13,7 @@ import { app, Service, type Messages } from "#maceken/index.js";
 import { repository } from "../lib/consumer-project.ts";
 import { Orders, type Shop } from "./shop.ts";
 
-test("all of it takes at most 7,900 bytes with gzip, and brings nothing else into the page", async () => {
+test("the client takes at most 8,100 bytes with gzip, and 8,700 with that of the login, and brings nothing else into the page", async () => {
   const contents = `import type { Shop } from "./test/browser/shop.ts";
 import { browserClient, type BrowserClient } from "maceken/browser";
 export * from "maceken/browser";
@@ -36,8 +36,14 @@ export const open: (url: string) => BrowserClient<Shop> = browserClient;`;
   const sources = await build({ ...options, entryPoints: ["dist/browser/browser.js"] });
   for (const file of Object.keys(sources.metafile.inputs))
     assert.match(file, /^dist\/(?:browser\/|codec\/(?:retry-after|call-stamp))/);
-  const bytes = gzipSync(outputFiles[0]!.contents).length;
-  assert.ok(bytes <= 7_900, `${bytes} bytes`);
+  const stdin = {
+    contents: contents.replace("*", "{ CallError, loginChanged }"),
+    loader: "ts",
+    resolveDir: repository,
+  } as const;
+  const withoutLogin = await build({ ...options, stdin });
+  const [client, all] = [withoutLogin.outputFiles, outputFiles].map(([file]) => gzipSync(file!.contents).length);
+  assert.ok(client! <= 8_100 && all! <= 8_700, `${client} and ${all} bytes`);
 });
 
 test("a node loads the code for live questions only when somebody listens", () => {

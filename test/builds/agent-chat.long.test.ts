@@ -109,6 +109,8 @@ class Model {
 
   #answer(request: Request): Answer {
     this.requests.push(request);
+    if (request.messages.at(-1)!.content === "A footnote") return { text: "See [the note](#fn1)." };
+    if (request.messages.at(-1)!.content === "Break") throw new Error("the model is broken");
     if (request.messages.at(-1)!.content !== "A story") return preparedAnswer(request);
     const text = Array.from({ length: this.words }, (_, at) => `try${this.stories.length}-word${at}`).join(" ");
     this.stories.push(text);
@@ -379,6 +381,57 @@ describe("the chat in Chromium", { skip: chromium === undefined }, () => {
     await load();
     assert.deepEqual(await texts("[role=log] > *"), stopped);
     assert.equal(model.requests.length, asked + 1);
+  });
+
+  test("a text that cannot be sent waits, a draft stays, and the focus and the view follow the user", async () => {
+    const box = 'document.querySelector("textarea")';
+    const type = async (text: string): Promise<void> => {
+      await browser.evaluate(`${box}.focus(), document.execCommand("insertText", false, "${text}")`);
+      await browser.press("Enter");
+    };
+    const hasFocus = (): Promise<boolean> => browser.evaluate(`document.activeElement === ${box}`);
+    await load("");
+    await type("Refund order 19");
+    await type("yes please");
+    await shows("#approve:not([aria-disabled])");
+    await browser.press("Enter");
+    await shows("[role=alert]", /Approve or decline first/);
+    const hash = await browser.evaluate<string>("location.hash");
+    await click("nav a:last-of-type");
+    await shows(".user", /^(?!Refund order 19)/);
+    assert.equal(await browser.evaluate(`${box}.value`), "");
+    await browser.evaluate(`location.hash = "${hash}"`);
+    await shows("#approve:not([aria-disabled])");
+    assert.equal(await browser.evaluate(`${box}.value`), "yes please");
+
+    await browser.clickOn('document.querySelector("#approve")', 2);
+    await shows(".tool.done");
+    await ends();
+    assert.deepEqual([await texts("[role=alert]"), await hasFocus(), refunds()], [[], true, 3]);
+
+    await browser.resize({ width: 1_100, height: 300 });
+    await browser.evaluate('document.querySelector("section").scrollTop = -40');
+    await browser.clickOn('document.querySelector("#send")');
+    await shows(".user", /yes please/);
+    await ends();
+    assert.deepEqual(
+      [await browser.evaluate('document.querySelector("section").scrollTop'), await hasFocus()],
+      [0, true],
+    );
+    await browser.resize({ width: 1_100, height: 720 });
+
+    await say("Refund order 20");
+    await shows("#approve");
+    await type("Too much");
+    await click("#explain");
+    await shows(".tool.skipped", /The reason: Too much/);
+    await say("A footnote");
+    await ends();
+    await click(".assistant a");
+    assert.equal(await browser.evaluate("location.hash"), hash);
+    await say("Break");
+    await shows(".failure", /^The assistant could not finish its answer\.$/);
+    assert.doesNotMatch(await browser.evaluate("document.body.innerText"), /effect|think/);
   });
 
   test("the provider's key is neither stored nor printed, and the page has thrown nothing", async () => {

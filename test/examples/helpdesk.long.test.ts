@@ -21,20 +21,25 @@ const skip = chromium === undefined && process.env["CI"] === undefined && "no br
 const markup = '<img src=x onerror="document.title=1"> & <b>bold</b>';
 const formula = '=HYPERLINK("http://example.test","Принтер 印刷")';
 
-async function startHelpdesk(t: TestContext, options: readonly string[]) {
+function newProject(): string {
   const project = scratchDirectory("helpdesk");
   installedProject(project, packInto(project), ["zod"]);
   cpSync(join(project, "node_modules/maceken/examples/helpdesk"), project, { recursive: true });
+  return project;
+}
+
+async function startHelpdesk(t: TestContext, options: readonly string[], project = newProject()) {
   const [http, listen] = await freePorts(2);
   const command = ["dev", "helpdesk.ts", "--page", "public", "--http", `${http}`, "--listen", `${listen}`, ...options];
   // Without the variables of the test runner, because under those a node audits its whole heap after each turn.
   const env = { PATH: process.env["PATH"] };
   const dev = spawn(process.execPath, ["node_modules/.bin/maceken", ...command], { cwd: project, env });
   const exited = once(dev, "exit");
-  t.after(async () => {
+  const stop = async (): Promise<void> => {
     dev.kill("SIGINT");
     await exited;
-  });
+  };
+  t.after(stop);
   let output = "";
   for (const stream of [dev.stdout, dev.stderr]) stream.setEncoding("utf8").on("data", (text) => (output += text));
   const printed = async (pattern: RegExp): Promise<RegExpExecArray> => {
@@ -46,7 +51,7 @@ async function startHelpdesk(t: TestContext, options: readonly string[]) {
     return pattern.exec(output)!;
   };
   const [, url] = await printed(/^Open (\S+)$/m);
-  return { project, url: url!, printed, output: () => output };
+  return { project, url: url!, printed, stop, output: () => output };
 }
 
 async function openPage(t: TestContext, url: string) {
@@ -181,7 +186,7 @@ for (const options of [[], ["--parts", "4"]])
       lines.slice(1),
     );
     await submit("log-in", { accessKey: acmeKey });
-    await shows(/No help desk has this access key/);
+    await shows(/Start a help desk.*No help desk has this access key/);
     await submit("log-in", { accessKey: rivalKey });
     await shows(/Open 1 Late 0 Closed 0 #1 The plan of the rival/);
 
@@ -226,4 +231,68 @@ test("a second try after a lost answer to the sign-up enters the first try's hel
   await shows(/The answer is lost/);
   await submit("sign-up", { organisation: "Second" });
   await shows(/First Live/);
+});
+
+/** The node is unreachable for the page while the flag is in its storage, so also after a reload. */
+const cutOff = `{
+  const send = fetch;
+  window.fetch = (...args) => (sessionStorage.cut ? Promise.reject(new TypeError("cut")) : send(...args));
+}`;
+
+test("forms and buttons keep their work and their focus through outages, and speak to customers", {
+  skip,
+}, async (t) => {
+  const [port] = await freePorts(1);
+  const { project, url, printed, stop } = await startHelpdesk(t, ["--page-port", `${port}`]);
+  assert.equal(url, `http://localhost:${port}`);
+  await printed(/^curl .*signUp -H "authorization: Bearer TOKEN"$/m);
+  const { browser, shows, click, submit, signUp } = await openPage(t, url);
+  await browser.evaluateInEachPage(cutOff);
+  await browser.visit(url);
+  await shows(/Start a help desk/);
+  await submit("sign-up", { organisation: "Acme", email: "a@b" });
+  await shows(/Log in Enter a whole email address/);
+  const accessKey = await signUp("Acme", "help@acme.test");
+
+  // A ticket outlasts a reload during an outage, and the user's second try does not double it.
+  await browser.evaluate("sessionStorage.cut = 1");
+  await fetch(`${url}/nodes/helpdesk`, { method: "DELETE" });
+  await submit("open", { subject: "No sound" });
+  await shows(/There is no answer yet/);
+  await browser.visit(url);
+  await shows(/The node does not answer/);
+  await submit("open", { subject: "No sound" });
+  await browser.evaluate("delete sessionStorage.cut");
+  await shows(/Live .*Open 1 Late 0 Closed 0 #1 No sound/);
+  await until("the second try has its answer", () => browser.evaluate('document.forms.open.ariaBusy === "false"'));
+  await shows(/Open 1 Late/);
+
+  await browser.evaluate('document.querySelector(".work").focus()');
+  for (const _ of [1, 2]) await browser.press("Enter");
+  await shows(/Spent 0:30 h/);
+  await click(".unwork");
+  await shows(/Spent 0:15 h/);
+
+  // A node with other data is no deletion, and the window keeps its key.
+  await stop();
+  const other = await startHelpdesk(t, ["--page-port", `${port}`, "--parts", "4", "--data", "data/parts"], project);
+  await shows(new RegExp(`No help desk has this access key: ${accessKey}`));
+  await other.stop();
+  await startHelpdesk(t, ["--page-port", `${port}`], project);
+  await shows(/Acme Live .*#1 No sound/);
+
+  await click("#log-out");
+  await shows(/Start a help desk/);
+  await browser.evaluate("sessionStorage.cut = 1");
+  await submit("log-in", { accessKey });
+  await shows(/The node does not answer/);
+  await click("#log-out");
+
+  // A sign-up that is reloaded before its answer still shows its key.
+  await shows(/Start a help desk/);
+  await browser.evaluate("sessionStorage.cut = 1");
+  await submit("sign-up", { organisation: "Second", email: "help@second.test" });
+  await browser.visit(url);
+  await browser.evaluate("delete sessionStorage.cut");
+  await shows(/Second Live .*Save your access key/);
 });

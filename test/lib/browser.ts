@@ -126,6 +126,11 @@ export class Browser {
     return result.value;
   }
 
+  /** Runs the script at the start of each page that is loaded from now on. */
+  async evaluateInEachPage(source: string): Promise<void> {
+    await this.#ask("Page.addScriptToEvaluateOnNewDocument", { source });
+  }
+
   /** What a screen reader is told of the page: role and name of each part that has a name, in order. */
   async heard(): Promise<string[]> {
     const { nodes } = (await this.#ask("Accessibility.getFullAXTree")) as {
@@ -159,6 +164,19 @@ export class Browser {
       ...(key.length === 1 ? { text: key } : key === "Enter" ? { text: "\r" } : {}),
     });
     await this.#ask("Input.dispatchKeyEvent", { type: "keyUp", key, windowsVirtualKeyCode: code });
+  }
+
+  /** Clicks with the mouse on the element that the expression gives. Further clicks hit the same spot, whatever is there by then. */
+  async clickOn(expression: string, count = 1): Promise<void> {
+    const spot = await this.evaluate<object>(`{
+      const element = ${expression};
+      element.scrollIntoView({ block: "nearest" });
+      const { x, y, width, height } = element.getBoundingClientRect();
+      ({ x: x + width / 2, y: y + height / 2 });
+    }`);
+    for (let clickCount = 1; clickCount <= count; clickCount++)
+      for (const type of ["mousePressed", "mouseReleased"])
+        await this.#ask("Input.dispatchMouseEvent", { type, ...spot, button: "left", clickCount });
   }
 
   /** No code of the page runs until `whileFrozen` is done. */

@@ -13,7 +13,8 @@ export function createLogin(node: () => ProductNode, siteUrl: string, secret: st
     siteUrl,
     secret,
     roles,
-    rights,
+    // The login's own screens need the last three.
+    rights: { ...rights, "members.all": roles, "members.former": ["admin"], "contacts.changes": ["user"] },
     store: (options) => node().client("logins", options)("main"),
     guesses: (account) => node().client("guesses")(account),
     sendMail: (mail) => node().client("mailer", { idempotencyKey: mail.idempotencyKey }).send(mail.to, ...wordsOf(mail)),
