@@ -35,11 +35,10 @@ export function loginClient(
       const response = await fetch(`${url}/${key && login !== logins ? "outcome" : route}`, request).catch(() => {});
       const { ok, status = 0 } = response ?? {};
       const told = (status === 204 ? {} : await response?.json().catch(() => {})) as { message?: string } | undefined;
-      // An error without JSON comes from a proxy, which cannot know what has become of an earlier try.
-      const isFinal = status !== 408 && (told === undefined ? tries === 0 && /^4/.test(`${status}`) : status < 502);
-      if (isFinal && ok) return told as never;
-      // Some plugins give their refusals only a message.
-      if (isFinal) throw new CallError(status, { code: told?.message ?? "REFUSED", ...told }, true);
+      if (ok && told !== undefined) return told as never;
+      // Some plugins give their refusals only a message. One without JSON may be a proxy's, which knows nothing of earlier tries.
+      if (status !== 408 && (told ? status < 502 : /^4/.test(`${status}`) && (tries === 0 || status === 401)))
+        throw new CallError(status, told ? { code: told.message ?? "REFUSED", ...told } : null, !!told || tries === 0);
       await new Promise((resolve) => setTimeout(resolve, backoffMs(tries)));
     }
     throw new CallError(0, { message: `${route} may or may not have run` });

@@ -296,3 +296,32 @@ test("forms and buttons keep their work and their focus through outages, and spe
   await browser.evaluate("delete sessionStorage.cut");
   await shows(/Second Live .*Save your access key/);
 });
+
+test("without `keep`, a form's second try after a call of unknown outcome takes effect once", { skip }, async (t) => {
+  const { url } = await startHelpdesk(t, []);
+  const { browser, shows, signUp } = await openPage(t, url);
+  const accessKey = await signUp("Acme", "help@acme.test");
+  await browser.evaluate(`import("maceken/browser").then(({ browserClient }) => {
+    const headers = { authorization: "Bearer ${accessKey}" };
+    const org = browserClient("/nodes/helpdesk", { headers, deadlineMs: 3_000 }).orgs("${orgOf(accessKey)}");
+    const form = document.body.appendChild(document.createElement("form"));
+    const send = fetch;
+    window.fetch = async (...args) => {
+      const response = await send(...args);
+      if (window.isLost && args[0].endsWith("/open")) throw new TypeError("lost");
+      return response;
+    };
+    window.submit = (title, isLost) => new Promise((resolve) => {
+      window.isLost = isLost;
+      form.onsubmit = (event) => {
+        event.preventDefault();
+        resolve(org.open(title, "normal").catch((error) => error.certainlyDidNotRun));
+      };
+      form.requestSubmit();
+    });
+  })`);
+  const submit = (title: string, isLost = false) => browser.evaluate(`submit("${title}", ${isLost})`);
+  assert.deepEqual([await submit("First", true), await submit("First", true)], [false, false]);
+  assert.deepEqual([await submit("Other"), await submit("First"), await submit("First")], ["2", "1", "3"]);
+  await shows(/Open 3 /);
+});

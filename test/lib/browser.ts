@@ -93,10 +93,10 @@ export class Browser {
     }
   }
 
-  #ask(method: string, params: object = {}): Promise<unknown> {
+  #ask(method: string, params: object = {}, session = this.#session): Promise<unknown> {
     const id = ++this.#last;
     (this.#child.stdio[3] as Writable).write(
-      `${JSON.stringify({ id, method, params, ...(this.#session === "" ? {} : { sessionId: this.#session }) })}\0`,
+      `${JSON.stringify({ id, method, params, ...(session === "" ? {} : { sessionId: session }) })}\0`,
     );
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, ({ result, error }) =>
@@ -201,9 +201,9 @@ export class Browser {
     await this.#ask("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
   }
 
-  /** For a test's own server with a self-signed certificate. */
+  /** For a test's own server with a self-signed certificate. It holds in all windows. */
   async acceptAnyCertificate(): Promise<void> {
-    await this.#ask("Security.setIgnoreCertificateErrors", { ignore: true });
+    await this.#ask("Security.setIgnoreCertificateErrors", { ignore: true }, "");
   }
 
   async prefersDark(isDark: boolean): Promise<void> {

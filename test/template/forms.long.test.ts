@@ -182,6 +182,7 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
   test("an admin renames and deletes an item, through a lost answer", async () => {
     await press("Edit", {}, "Drill");
     await press("Rename item", { name: "Hammer" });
+    await shows(/^(?!.*Rename item).*Hammer/);
     await press("Edit", {}, "Hammer");
     proxy.lose(/remove/);
     await press("Delete item");
@@ -234,6 +235,7 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
     await cy.ok(`/api/orgs/${org}/borrow`, [[id]]);
     await shows(/Zange Cy/);
     proxy.holds = undefined;
+    proxy.held.length = 0;
     await shows(/Zange Cy.*That loan has ended/);
     await press("Remove", {}, "Cy");
     await shows(/Zange Cy \(no longer a member\)/);
@@ -308,8 +310,12 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
     assert.ok(!site.stored().includes("horse"));
   });
 
-  test("a logout reaches the other tab, and an ended login the other browser, without any new data", async () => {
-    await browser.evaluate("void (window.other = open(location.href))");
+  test("a logout reaches the other tab, and an ended login the other browser", async () => {
+    // A window may only be opened after a click, and a page that has just loaded may ignore one.
+    await until("a second window", async () => {
+      await browser.clickOn('document.querySelector("h1")');
+      return browser.evaluate('Boolean(window.other = open(location.href, "", "popup"))');
+    });
     await shows(/^Acme Ltd.* free/, "other");
     await browser.evaluate(
       '[...other.document.querySelectorAll("button")].find((each) => each.textContent === "Log out").click()',
@@ -320,6 +326,15 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
     await shows(/^Acme Ltd.* free/);
     await ann.logIn();
     await ann.ok("/auth/revoke-other-sessions", {});
+    await shows(/Log in.*Sign up/);
+
+    // The login also ends while a form is waiting.
+    await press("Log in", { email: ann.email, password });
+    proxy.holds = /organization\/create/;
+    await press("Create", { name: "Never" });
+    await until("the request is held", () => proxy.held.length > 0);
+    await ann.ok("/auth/revoke-other-sessions", {});
+    proxy.holds = undefined;
     await shows(/Log in.*Sign up/);
     assert.deepEqual(
       browser.errors.filter((error) => !error.includes('"source":"network"')),

@@ -124,7 +124,7 @@ test("in a long chat, the model gets the latest messages, beginning with one of 
 });
 
 test("a title ends before an emoji that does not fit", async () => {
-  await using system = await startSystem({ app }, { effects: { app: { think: using(findCall) } } });
+  await using system = await startSystem({ app }, { effects: { app: { think: () => says("Done.") } } });
   await system.client("app/chats")("ann", "1").say(`${"a".repeat(77)}👩‍🔧 and more`);
   assert.equal((await system.client("app/users")("ann").home(1)).chats[0]!.title, "a".repeat(77));
 });

@@ -96,7 +96,6 @@ function Chat({ id, isNew }: { id: string; isNew: boolean }) {
   const lastPosition = view ? view.first + view.entries.length - 1 : -1;
   const isAsking = last?.type === "tool" && last.state === "asking";
   const isReady = state === "idle" && !sending && (isNew || view !== undefined);
-  // What was said about one state must not outlast it.
   useEffect(() => { if (isReady) setHeld(false); }, [isReady]);
   const hint = isAsking ? "Approve or decline first. Your text stays here." : "Wait for the answer, or stop it. Your text stays here.";
 
@@ -106,12 +105,12 @@ function Chat({ id, isNew }: { id: string; isNew: boolean }) {
   }
   /** Returns whether the call has succeeded. A second click is ignored while the first has no answer. */
   async function act(name: string, call: () => Promise<unknown>): Promise<boolean> {
-    if (pending.has(name)) return false;
-    pending.add(name);
-    setProblem("");
     // The button may disappear, and the result comes at the end of the log.
     box.current!.focus();
     log.current!.scrollTop = 0;
+    if (pending.has(name)) return false;
+    pending.add(name);
+    setProblem("");
     try {
       await call();
       return true;
@@ -135,7 +134,9 @@ function Chat({ id, isNew }: { id: string; isNew: boolean }) {
   }
   async function decide(position: number, isApproved: boolean, reason?: string): Promise<void> {
     const isDecided = await act(`decide ${position}`, () => chat.decide(position, isApproved, reason));
-    if (isDecided && reason === drafts.get(id)) setText("");
+    if (!isDecided) return;
+    pending.add(`decide ${position}`); // The buttons may stay for another moment.
+    if (reason === drafts.get(id)) setText("");
   }
   async function remove(): Promise<void> {
     if (confirm("Delete this chat?") && (await act("remove", chat.remove))) location.hash = "";

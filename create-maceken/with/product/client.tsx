@@ -10,8 +10,8 @@ export const api = browserClient<typeof product>("/api", {
   keep: "product",
   onKept: (_call, error) => reportKept(error),
 });
-export const auth = loginClient("/auth", (_route, error) => {
-  reportKept(error);
+export const auth = loginClient("/auth", (route, error) => {
+  if (!route.startsWith("sign-in/")) reportKept(error);
   loginChanged(api);
 });
 
@@ -23,9 +23,12 @@ function reportKept(error: CallError | undefined) {
 export const refresh = () => void dispatchEvent(new Event("refresh"));
 
 /** Shows a text that belongs to no form, until the user goes on. */
-export const notify = (text = "") => void (document.querySelector("#notice")!.textContent = text);
-for (const event of ["submit", "hashchange"]) addEventListener(event, () => notify(), true);
-document.querySelector("#notice")!.addEventListener("click", () => notify());
+export function notify(text: string) {
+  if (!notice.textContent.includes(text)) notice.append(`${text} `);
+}
+const notice = document.querySelector("#notice")!;
+for (const event of ["submit", "hashchange"]) addEventListener(event, () => notice.replaceChildren(), true);
+notice.addEventListener("click", () => notice.replaceChildren());
 
 const words: Record<string, string> = {
   MK_NOT_UNIQUE: "This exists already.",
