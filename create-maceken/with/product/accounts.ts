@@ -36,21 +36,19 @@ export class Contact extends Service<typeof effects, User> {
     left: { creates: true, from: "peers" },
     changes: { readOnly: true },
   };
-  readonly user: string;
   email: string | undefined;
   changeCount = 0;
   /** They keep the user's name until the account is deleted. */
   readonly formerOrgs = new Set<string>();
 
-  constructor(user: string) {
+  constructor(_user: string) {
     super();
-    this.user = user;
   }
   async set(email: string | undefined) {
     this.email = email;
     if (email) return;
     // An organisation may be gone too.
-    await Promise.allSettled([...this.formerOrgs].map((org) => ref(Member, org, this.user).forget()));
+    await Promise.allSettled([...this.formerOrgs].map((org) => ref(Member, org, this.turn.self.key!).forget()));
     this.turn.erase();
   }
   async left(org: string) {
@@ -63,7 +61,7 @@ export class Contact extends Service<typeof effects, User> {
   }
   /** The page listens to this, and asks the login again after each change. */
   changes(): number {
-    if (userOf(this.turn).id !== this.user) throw new Rejection("This is not your account.");
+    if (userOf(this.turn).id !== this.turn.self.key) throw new Rejection("This is not your account.");
     return this.changeCount;
   }
   mail(subject: string, text: string) {

@@ -70,7 +70,8 @@ async function formOfLink(user?: Profile): Promise<ReactNode> {
   }
   if (!outcome) return undefined;
   history.replaceState(null, "", `/${hash}`);
-  return notify(outcome);
+  notify(outcome);
+  return undefined;
 }
 
 /** The users and organisations that this page has shown together. */
