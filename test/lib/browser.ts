@@ -70,19 +70,31 @@ export class Browser {
       { stdio: ["ignore", "ignore", "ignore", "pipe", "pipe"] },
     );
     const browser = new Browser(child, profile);
-    const { targetId } = (await browser.#ask("Target.createTarget", { url: "about:blank" })) as { targetId: string };
-    const { sessionId } = (await browser.#ask("Target.attachToTarget", { targetId, flatten: true })) as {
-      sessionId: string;
-    };
-    browser.#session = sessionId;
     browser.#listeners.set("Network.requestWillBeSent", (params) =>
       browser.requests.push((params as { request: { url: string } }).request.url),
     );
     browser.#listeners.set("Runtime.exceptionThrown", (params) => browser.errors.push(JSON.stringify(params)));
     browser.#listeners.set("Log.entryAdded", (params) => browser.errors.push(JSON.stringify(params)));
-    for (const domain of ["Page", "Runtime", "Network", "Log"]) await browser.#ask(`${domain}.enable`);
+    await browser.#attach({});
     await browser.resize(size);
     return browser;
+  }
+
+  async #attach(options: object): Promise<string> {
+    this.#session = "";
+    const target = (await this.#ask("Target.createTarget", { url: "about:blank", ...options })) as { targetId: string };
+    const attached = (await this.#ask("Target.attachToTarget", { ...target, flatten: true })) as { sessionId: string };
+    this.#session = attached.sessionId;
+    for (const domain of ["Page", "Runtime", "Network", "Log"]) await this.#ask(`${domain}.enable`);
+    return target.targetId;
+  }
+
+  /** All methods act on a second window during `work`. Returns the function that closes that window. */
+  async inNewWindow(work: () => Promise<void>): Promise<() => Promise<unknown>> {
+    const first = this.#session;
+    const targetId = await this.#attach({ newWindow: true });
+    await work().finally(() => (this.#session = first));
+    return () => this.#ask("Target.closeTarget", { targetId });
   }
 
   #take(answer: Answer): void {
@@ -93,10 +105,10 @@ export class Browser {
     }
   }
 
-  #ask(method: string, params: object = {}, session = this.#session): Promise<unknown> {
+  #ask(method: string, params: object = {}): Promise<unknown> {
     const id = ++this.#last;
     (this.#child.stdio[3] as Writable).write(
-      `${JSON.stringify({ id, method, params, ...(session === "" ? {} : { sessionId: session }) })}\0`,
+      `${JSON.stringify({ id, method, params, ...(this.#session === "" ? {} : { sessionId: this.#session }) })}\0`,
     );
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, ({ result, error }) =>
@@ -201,9 +213,9 @@ export class Browser {
     await this.#ask("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
   }
 
-  /** For a test's own server with a self-signed certificate. It holds in all windows. */
+  /** For a test's own server with a self-signed certificate. */
   async acceptAnyCertificate(): Promise<void> {
-    await this.#ask("Security.setIgnoreCertificateErrors", { ignore: true }, "");
+    await this.#ask("Security.setIgnoreCertificateErrors", { ignore: true });
   }
 
   async prefersDark(isDark: boolean): Promise<void> {

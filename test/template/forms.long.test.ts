@@ -56,9 +56,9 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
 
   const evaluate = <T>(code: string): Promise<T | undefined> => browser.evaluate<T>(code).catch(() => undefined);
   const report = (): string => [text, ...browser.errors.slice(-2), site.server.stderr].join("\n");
-  async function shows(pattern: RegExp, window = "window"): Promise<void> {
+  async function shows(pattern: RegExp): Promise<void> {
     const has = async (): Promise<boolean> => {
-      text = ((await evaluate<string>(`${window}.document.body.innerText`)) ?? "").replace(/\s+/g, " ");
+      text = ((await evaluate<string>("document.body.innerText")) ?? "").replace(/\s+/g, " ");
       return pattern.test(text);
     };
     await until(String(pattern), has, report);
@@ -311,17 +311,14 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
   });
 
   test("a logout reaches the other tab, and an ended login the other browser", async () => {
-    // A window may only be opened after a click, and a page that has just loaded may ignore one.
-    await until("a second window", async () => {
-      await browser.clickOn('document.querySelector("h1")');
-      return browser.evaluate('Boolean(window.other = open(location.href, "", "popup"))');
+    const close = await browser.inNewWindow(async () => {
+      await browser.acceptAnyCertificate();
+      await browser.visit(`${site.url}/#${org}`);
+      await shows(/^Acme Ltd.* free/);
+      await press("Log out");
     });
-    await shows(/^Acme Ltd.* free/, "other");
-    await browser.evaluate(
-      '[...other.document.querySelectorAll("button")].find((each) => each.textContent === "Log out").click()',
-    );
     await shows(/Log in.*Sign up/);
-    await browser.evaluate("other.close()");
+    await close();
     await press("Log in", { email: ann.email, password });
     await shows(/^Acme Ltd.* free/);
     await ann.logIn();
