@@ -23,7 +23,9 @@ test("no history has a login link, a session or a password", async () => {
   await ben.resetToken();
 
   const links = Array.from(site.server.stdout.matchAll(/^Mail to .*(http\S+)$/gm), ([, link]) => link!);
-  const secrets = [...links, ann.cookie, ben.cookie].flatMap((text) => text.match(/[\w-]{20,}/g) ?? []);
+  // An invitation's link ends with the ID of its organisation, which is no secret.
+  const texts = [...links.map((link) => link.replace(`~${org}`, "")), ann.cookie, ben.cookie];
+  const secrets = texts.flatMap((text) => text.match(/[\w-]{20,}/g) ?? []);
   assert.ok(links.length >= 3 && secrets.length >= 5, site.server.stdout);
   const { keys } = JSON.parse(await site.succeed([maceken, "keys", "data", "--limit", "1000", "--json"]));
   let histories = "";

@@ -51,9 +51,9 @@ export class Contact extends Service<typeof effects, User> {
     await Promise.allSettled([...this.formerOrgs].map((org) => ref(Member, org, this.turn.self.key!).forget()));
     this.turn.erase();
   }
-  async left(org: string) {
+  left(org: string) {
     this.formerOrgs.add(org);
-    if (!this.email) await this.set(undefined);
+    if (!this.email) void this.set(undefined);
   }
   countChange() {
     if (this.email) this.changeCount++;
