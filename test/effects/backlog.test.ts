@@ -76,7 +76,7 @@ test("after a restore, all pending effects may have run, and later ones are exac
   const run = await started(orgs);
   const restore = async (): Promise<void> => {
     renameSync(run.data, `${run.data}-copy`);
-    const { stderr, code } = await new Folder().run("restore", `${run.data}-copy`, run.data);
+    const { stderr, code } = await new Folder().run("restore", `${run.data}-copy`, run.data, "--run-effects");
     assert.equal(code, 0, stderr);
   };
   assert.equal(await triesAfterRestart(run, "marked", restore), "a? b? c? d? e?");
