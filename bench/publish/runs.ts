@@ -29,7 +29,7 @@ export const publishedRuns = {
     smoke: "--keys 200 --requests 100 --rounds 1",
     minutes: 6,
   },
-  select: { args: "select --docs 20000,100000", smoke: "--docs 200,400", minutes: 2 },
+  select: { args: "select --docs 20000,100000", smoke: "--docs 200,400", minutes: 4 },
   counter: { args: "peers counter --rounds 3 --seconds 3", smoke: oneRound, minutes: 2 },
   orders: { args: "peers orders --rounds 3 --seconds 15", smoke: `${oneRound} --keys 500`, minutes: 3 },
   messages: { args: "peers messages --rounds 3 --seconds 3", smoke: oneRound, minutes: 2 },

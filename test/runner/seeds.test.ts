@@ -26,6 +26,7 @@ const rules: readonly { readonly pattern: RegExp; readonly except: readonly stri
       // These are programs under test, which use chance as any program may.
       "test/async/failed-try.test.ts",
       "test/browser/react.test.ts",
+      "test/lists/select/callback-keys.test.ts",
       "test/check/apps.test.ts",
       "test/check/gaps.test.ts",
       "test/crash/node.ts",

@@ -20,6 +20,7 @@ export class FaultyProxy {
   /** Each function delivers a request, and resolves when the server has answered it. */
   readonly held: (() => Promise<void>)[] = [];
   readonly #target: number;
+  #requests = 0;
   readonly #server;
 
   constructor(folder: string, port: number, target: number) {
@@ -48,7 +49,7 @@ export class FaultyProxy {
 
   async #pass({ method, url, headers }: IncomingMessage, body: Buffer, response: ServerResponse): Promise<void> {
     // Each request has another address, so that the test does not meet the rate limits.
-    const forwarded = { ...headers, "x-forwarded-for": `192.0.2.${Math.floor(Math.random() * 250)}` };
+    const forwarded = { ...headers, "x-forwarded-for": `192.0.2.${this.#requests++ % 250}` };
     const onward = forward({
       host: "127.0.0.1",
       port: this.#target,
