@@ -19,7 +19,7 @@ import type { FileIds } from "./commit-plan.ts";
 
 /** The thread's code is a string, so that it also works in a bundled program. */
 const program = `
-const { parentPort, workerData: { path, server, forHeartbeats, forNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
+const { parentPort, workerData: { path, server, forHeartbeats, forNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, timeoutMs } } = require("node:worker_threads");
 const { Client } = require(path);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const read = () => ({ steadyMs: Number(process.hrtime.bigint()) / 1e6, wallMs: Date.now() });
@@ -36,7 +36,7 @@ let primary = server;
 let checked = server;
 let refusal;
 function link(url, { application_name, forSession, forTransaction }) {
-  const client = new Client({ connectionString: url, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name, keepAlive: true });
+  const client = new Client({ connectionString: url, connectionTimeoutMillis: timeoutMs, query_timeout: timeoutMs, application_name, keepAlive: true });
   client.on("error", () => (checked = undefined));
   const connected = client.connect();
   let settings;
@@ -193,13 +193,13 @@ export class HeartbeatThread {
     this.#url = url;
     this.#server = server;
     const beat = `UPDATE maceken_nodes SET beat = beat + 1, lease_ms = ${leaseMs} WHERE node = $1 AND owner = $2 RETURNING ${isCareful(url.needsReplica)} AS is_careful`;
-    const data = { beat, noteSetBack, keepRunning, node, owner, everyMs: leaseMs / 5, mostMs: leaseMs * 2 };
+    const data = { beat, noteSetBack, keepRunning, node, owner, everyMs: leaseMs / 5, timeoutMs: leaseMs * 2 };
     // Without a lock timeout, each statement that the thread gives up would occupy a connection for as long as the row
     // is locked.
     const settingsFor = (application_name: string, own: string, last = ""): object => ({
       application_name,
-      forSession: `${setUp(application_name)}; SET lock_timeout = ${data.mostMs}; SET ${own}; ${last}`,
-      forTransaction: `${setUp(application_name, true)}; SET LOCAL lock_timeout = ${data.mostMs}; SET LOCAL ${own}`,
+      forSession: `${setUp(application_name)}; SET lock_timeout = ${data.timeoutMs}; SET ${own}; ${last}`,
+      forTransaction: `${setUp(application_name, true)}; SET LOCAL lock_timeout = ${data.timeoutMs}; SET LOCAL ${own}`,
     });
     const forHeartbeats = settingsFor("maceken beat", "synchronous_commit = on", "LISTEN maceken");
     const forNotes = settingsFor("maceken running", "synchronous_commit = off");

@@ -43,6 +43,5 @@ export const keptNames: Readonly<Record<string, string>> = {
   "look in src/library/": "a message of Chord and Pastry, which is stored and sent",
   "heldBack in src/": "a field of `status --json`",
   "beat in src/database/": "a column of maceken_nodes",
-  "mostMs in src/database/": "the thread of the heartbeats is a text, and reads it by this name",
   "isDeadly in src/sim/": "a member of the option `tampering` of simulate()",
 };
