@@ -52,6 +52,8 @@ export class NoRoom {
   }
 }
 
+type IndexName = Pick<KeptIndex, "list" | "group" | "hasWords">;
+
 interface TooLarge extends SpanBounds {
   readonly rows: number;
   readonly groupRows: number;
@@ -169,23 +171,18 @@ export class ListIndexes {
 
   /** Drops an index that has filled the whole budget, and remembers how far it has come. Returns the rows that it had. */
   giveUp(index: KeptIndex, range: SpanBounds, groupRows: number): number {
-    const { segments, list, group, hasWords, usedAt } = index;
+    const { segments, usedAt } = index;
     const read = clipBounds({ from: segments[0]?.from ?? "", below: segments.at(-1)?.below ?? "" }, range);
     const rows = segments.reduce((sum, each) => sum + each.rankOf(read.below) - each.rankOf(read.from), 0);
-    this.#tooLarge.set(hashOfText(hasWords + list + group), { ...read, rows, groupRows, until: usedAt + tooLargeMs });
+    this.#tooLarge.set(hashOfName(index), { ...read, rows, groupRows, until: usedAt + tooLargeMs });
     this.drop(index);
     return rows;
   }
 
   /** Throws `NoRoom` if a part of the range has lately not fitted. */
-  requireFit(
-    name: Pick<KeptIndex, "list" | "group" | "hasWords">,
-    range: SpanBounds,
-    count: () => number,
-    now: number,
-  ): void {
+  requireFit(name: IndexName, range: SpanBounds, count: () => number, now: number): void {
     if (this.#tooLarge.size === 0) return;
-    const key = hashOfText(name.hasWords + name.list + name.group);
+    const key = hashOfName(name);
     const known = this.#tooLarge.get(key);
     if (known === undefined || known.from < range.from || known.below > range.below) return;
     const groupRows = count();
@@ -235,6 +232,10 @@ export function numbersOfTables(list: StoredList | undefined): string {
 
 function keyOf(list: string, group: string): string {
   return `${list} ${group}`;
+}
+
+function hashOfName({ list, group, hasWords }: IndexName): number {
+  return hashOfText(hasWords + list + group);
 }
 
 function rowsNotIn(rows: StoredRows | undefined, others: StoredRows | undefined): readonly string[] {
