@@ -8,7 +8,15 @@ import type { NumberedRows, RowTable, Sleeper, StoredList, StoredRows } from "..
 import type { NodeState } from "../turn/state/node-state.ts";
 import { afterAll } from "../turn/state/sorted-texts.ts";
 import { decodeCount, type RowCounts } from "./rows/row-counts.ts";
-import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowKey, rowPrefix } from "./rows/row-entries.ts";
+import {
+  copiedRowsKey,
+  countKeyOf,
+  isRowKey,
+  rowInEntry,
+  rowKey,
+  rowPrefix,
+  tablesOfList,
+} from "./rows/row-entries.ts";
 import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "./rows/row-format.ts";
 import type { StoredLists } from "./rows/stored-lists.ts";
 
@@ -28,8 +36,7 @@ export function findWrongList(state: NodeState, stored: StoredLists, disk: DiskC
   for (const [id, list] of state.lists ?? []) {
     const isRight = (table: NumberedRows): boolean =>
       isIndexOf(table.rows, stored.indexOf(table.rows)) && hasRightEntries(disk, table, stored.counts);
-    if (![list, ...(list.copies?.values() ?? [])].every(isRight))
-      return `readers of the list ${id} get other rows or counts than are stored`;
+    if (!tablesOfList(list).every(isRight)) return `readers of the list ${id} get other rows or counts than are stored`;
   }
   return undefined;
 }

@@ -8,7 +8,7 @@ import type { IndexLimits } from "../../turn/contract/turn-ports.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { LoadedChanges } from "../../turn/state/table-watcher.ts";
-import { isRowKey, tableInKey } from "../rows/row-entries.ts";
+import { isRowKey, tableInKey, tablesOfList } from "../rows/row-entries.ts";
 import { rowsIn } from "../rows/row-format.ts";
 import type { StoredLists } from "../rows/stored-lists.ts";
 import { readSpan } from "../scan/row-spans.ts";
@@ -95,7 +95,7 @@ export class IndexUpkeep {
     const isAwaited = index.pinnedUntil > now;
     if (index.changesLeft <= 0 && !index.isWanted && !isAwaited) return indexes.drop(index);
     const list = state.lists!.get(index.list)!;
-    const sources = this.#lists.sourcesOf(withoutTurn, [list, ...(list.copies?.values() ?? [])], store);
+    const sources = this.#lists.sourcesOf(withoutTurn, tablesOfList(list), store);
     const work: IndexWork = {
       read: (range, limit) => readSpan(sources, range, limit),
       beforeRead: () => {},
@@ -200,7 +200,7 @@ export class IndexUpkeep {
       indexes.due.add(index);
     };
     for (const [id, list] of lists ?? [])
-      for (const { table, rows } of [list, ...(list.copies?.values() ?? [])]) {
+      for (const { table, rows } of tablesOfList(list)) {
         listOfTable.set(table, id);
         for (const [name, before] of changes.of(rows))
           for (const row of [...rowsIn(before), ...rowsIn(rows.get(name))]) reread(id, row);

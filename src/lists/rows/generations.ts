@@ -7,6 +7,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { MovedGroups, Rebuild, StoredList } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import { tablesOfList } from "./row-entries.ts";
 import { hashOfText } from "./row-format.ts";
 
 /** A list remembers this many owners. The generation of an owner that it forgets then counts for all owners. */
@@ -191,7 +192,7 @@ export function forgetMovedGroups(list: StoredList): void {
 /** Call it when a key has left the list. */
 export function forgetMovedGroupsIfEmpty(list: StoredList): void {
   if (list.movedGroups === undefined) return;
-  const tables = [list, ...(list.copies?.values() ?? [])];
+  const tables = tablesOfList(list);
   if (tables.every(({ rows, rowsOnDisk = 0 }) => rows.size + rowsOnDisk === 0)) forgetMovedGroups(list);
 }
 

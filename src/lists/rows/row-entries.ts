@@ -14,7 +14,7 @@ import { readNarrow } from "../../codec/narrow-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
-import type { NumberedRows, StoredRows } from "../../turn/state/key-tables.ts";
+import type { ListCopy, NumberedRows, StoredList, StoredRows } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { rowsIn } from "./row-format.ts";
@@ -31,12 +31,14 @@ export function newTable(state: NodeState): NumberedRows {
   return { table, rows: new Map() };
 }
 
+/** The list's own rows, and its copies. */
+export function tablesOfList(list: StoredList): (StoredList | ListCopy)[] {
+  return [list, ...(list.copies?.values() ?? [])];
+}
+
 /** The rows of all lists, and their copies. */
 export function* tablesOf({ lists }: NodeState): Iterable<NumberedRows> {
-  for (const list of lists?.values() ?? []) {
-    yield list;
-    yield* list.copies?.values() ?? [];
-  }
+  for (const list of lists?.values() ?? []) yield* tablesOfList(list);
 }
 
 export function rowTablesOf(state: NodeState): EntryExpiry["rowTables"] {
