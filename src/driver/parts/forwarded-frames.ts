@@ -1,6 +1,6 @@
 /**
  * Encodes the frames in which the parts of a node forward requests from outside and answer them (forwarded-requests.ts).
- * The layout is in docs/internals/parts.md.
+ * docs/internals/parts.md says when a request is sent again.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
