@@ -5,7 +5,7 @@ export class Cards extends Service {
   readonly credit = new Map<string, number>();
 
   load(who: string, amount: number): number {
-    // nobody has checked what comes over HTTP
+    // only the type is checked for us
     if (!(amount >= 0)) throw new Rejection("how much?");
     this.credit.set(who, (this.credit.get(who) ?? 0) + amount);
     return this.credit.get(who)!;
