@@ -8,10 +8,10 @@ import type { SelectedRow } from "../scan/scanned-row.ts";
 import type { TextSearch } from "../scan/text-search.ts";
 import { KeptValues } from "./decoded-values.ts";
 import type { GroupIndex, IndexWork, SegmentPiece } from "./group-index.ts";
-import { countHits, JoinedHits } from "./joined-hits.ts";
 import { RowOutcomes } from "./row-outcomes.ts";
+import { SearchMatches } from "./search-matches.ts";
 import type { Segment } from "./segment.ts";
-import { TermHits } from "./term-hits.ts";
+import { rowMask, TermHits } from "./term-hits.ts";
 import { withRoom } from "./typed-arrays.ts";
 
 export interface RowConditions {
@@ -25,10 +25,20 @@ interface RankedRow {
   readonly row: number;
 }
 
+/** What a search finds in a segment. */
+interface Searched {
+  readonly terms: readonly TermHits[];
+  readonly matches: SearchMatches;
+}
+
 const valuesKey = "values";
 /** Callbacks cannot read a list, so two queries never use these at once. */
-const sharedMatches = new JoinedHits();
+let liveRows = new Uint16Array(0);
 let lengthsInRange = new Uint32Array(0);
+
+/** Ranking a row alone takes about as long as ranking so many with the others of their segment. */
+const rowsPerSingleRank = 32;
+const noMatches = new SearchMatches();
 
 export class IndexQuery {
   /** Whether it has met a row of its range. */
@@ -40,6 +50,7 @@ export class IndexQuery {
   readonly #search: TextSearch | undefined;
   readonly #callbacks: RowCallbacks | undefined;
   readonly #termKeys: readonly string[];
+  #matchesKey: string | undefined;
   /** Undefined unless the results of the callbacks can be kept. */
   readonly #outcomesKey: string | undefined;
   /** Less work than for so many rows is no step, because the writes between two tries of a turn may cause as much. */
@@ -54,27 +65,26 @@ export class IndexQuery {
     this.#spans = spans;
     this.#search = search;
     this.#callbacks = callbacks;
-    this.#termKeys = search?.terms.map(({ key }) => index.useMemos(key)) ?? [];
+    this.#termKeys = search?.terms.map(({ key }) => this.#useMemos(key)) ?? [];
     const key = callbacks?.key;
     if (callbacks !== undefined && (key === undefined || !index.hasMemos(key))) index.newCallbacks++;
     // The few plain sums of a program need no values in the heap.
     this.#keepsValues = callbacks !== undefined && search === undefined && index.newCallbacks > 3;
     if (this.#keepsValues) index.useMemos(valuesKey);
-    this.#outcomesKey = key && index.useMemos(key);
-    for (const used of [...this.#termKeys, this.#outcomesKey]) if (used !== undefined) work.usesMemos?.(used);
+    this.#outcomesKey = key && this.#useMemos(key);
     this.#stepRows = Math.ceil(index.segmentRows / 32);
     index.applyPending(work);
   }
 
   // ---- the whole range at once
 
-  /** Returns false, and adds nothing, if the callbacks have no key. */
+  /** Returns false, and adds nothing, if the callbacks have no key. The index is complete then, so they run only once for a row. */
   addUp(sumOf: (label: unknown) => ExactSum): boolean {
+    const pieces = this.#searchAll();
     if (this.#callbacks !== undefined && this.#outcomesKey === undefined) return false;
-    for (const [piece, hits] of this.#searchAll()) {
+    for (const [piece, searched] of pieces) {
       const { segment, low, high } = piece;
-      const matches = this.#search && this.#matchesIn(piece, hits);
-      const rows = matches?.rows.subarray(0, matches.count) ?? segment.order.subarray(low, high);
+      const rows = searched === undefined ? segment.order.subarray(low, high) : rowsIn(piece, searched.matches.rows);
       if (rows.length === 0) continue;
       if (this.#callbacks === undefined) sumOf(null).count += rows.length;
       else if (rows.length < segment.liveCount) this.#evaluateRows(segment, rows).addRows(rows, sumOf);
@@ -85,43 +95,32 @@ export class IndexQuery {
 
   /** `accepts` runs only for the rows that are among the best so far. */
   best(limit: number, accepts: (row: SelectedRow) => boolean): unknown[] {
-    const searched = this.#searchAll();
+    // Another range has other statistics.
+    const matchesKey = this.#useMatches(JSON.stringify(this.#spans));
+    const pieces = this.#searchAll() as (readonly [SegmentPiece, Searched])[];
     const ranking = new Ranking(this.#search!);
-    for (const [piece, hits] of searched) addStatistics(ranking, piece, hits);
+    for (const [piece, { terms }] of pieces) addStatistics(ranking, piece, terms);
+    for (const [{ segment }, { terms, matches }] of pieces)
+      if (matches.rankNewRows(segment, terms, ranking) >= this.#stepRows) this.#work.afterStep(matchesKey);
     const top = new TopItems<RankedRow>(limit, (one, other) => {
       if (one.segment === other.segment) return one.segment.compareRows(one.row, other.row);
       return one.segment.from < other.segment.from ? -1 : 1;
     });
-    for (const [piece, hits] of searched) {
-      const { segment } = piece;
-      const matches = this.#matchesIn(piece, hits);
-      const ranks = matches.rank(ranking, segment.lengths);
-      // The segments come in order, so a row loses a tie with one of an earlier segment.
-      const next = (from: number): number =>
-        nextAbove(ranks, from, matches.count, top.last?.rank ?? 0, top.last?.segment === segment);
-      for (let at = next(0); at < matches.count; at = next(at + 1)) {
-        const ranked = { rank: ranks[at]!, segment, row: matches.rows[at]! };
-        if (top.last !== undefined && top.compare(ranked, top.last) > 0) continue;
-        if (accepts(new IndexedRow(this, segment, ranked.row))) top.add(ranked);
-      }
-    }
+    for (const [piece, searched] of pieces)
+      for (const ranked of contenders(piece, searched, ranking, top))
+        if (accepts(new IndexedRow(this, ranked.segment, ranked.row))) top.add(ranked);
     return top.sorted().map(({ segment, row }) => segment.valueOf(row));
   }
 
-  /** All pieces of the range, each with the hits of each term. */
-  #searchAll(): (readonly [SegmentPiece, readonly Uint32Array[]])[] {
+  /** All pieces of the range, each with what the search finds in its segment. */
+  #searchAll(): (readonly [SegmentPiece, Searched | undefined])[] {
     for (const span of this.#spans) this.#index.fill(span, this.#work);
     return Array.from(this.#pieces(false), (piece) => {
       const { segment, low, high } = piece;
       if (this.#search !== undefined && segment.rowsWithoutText > 0)
         for (const row of segment.order.subarray(low, high)) this.#search.requireWords(segment.lengths[row]! - 1);
-      return [piece, this.#hitsIn(segment)] as const;
+      return [piece, this.#search && this.#searchIn(segment)] as const;
     });
-  }
-
-  #matchesIn(piece: SegmentPiece, hits: readonly Uint32Array[]): JoinedHits {
-    sharedMatches.fill(hits, lengthsIn(piece), this.#search!.minTerms > 1);
-    return sharedMatches;
   }
 
   // ---- row by row
@@ -133,20 +132,19 @@ export class IndexQuery {
   }
 
   *#rows(reverse: boolean, skipsUnfound: boolean, skipsRejected: boolean): Generator<SelectedRow, undefined> {
-    const search = this.#search;
     for (const { segment, low, high } of this.#pieces(reverse)) {
-      const matches = search && new JoinedHits();
-      matches?.fill(this.#hitsIn(segment), segment.lengths, skipsUnfound && search!.minTerms > 1);
-      const narrows = skipsUnfound && matches !== undefined;
-      if (narrows && matches.count === 0 && segment.rowsWithoutText === 0) continue;
+      const searched = this.#search && this.#searchIn(segment);
+      const found = skipsUnfound ? searched?.matches.rows : undefined;
+      if (found?.length === 0 && segment.rowsWithoutText === 0) continue;
+      const isFound = found && flagsOf(found, segment.count);
       const outcomes = skipsRejected ? this.#outcomesIn(segment) : undefined;
       for (let at = low; at < high; at++) {
         const row = segment.order[reverse ? low + high - 1 - at : at]!;
         // A row without text is passed on, because it is an error.
-        const isSearchable = matches === undefined || segment.lengths[row]! > 1;
-        if (narrows && isSearchable && matches.slotOf(row) < 0) continue;
+        const isSearchable = searched === undefined || segment.lengths[row]! > 1;
+        if (isFound?.[row] === 0 && isSearchable) continue;
         if (outcomes !== undefined && isSearchable && !this.#know(outcomes, segment, row).isAccepted(row)) continue;
-        yield new IndexedRow(this, segment, row, matches);
+        yield new IndexedRow(this, segment, row, searched?.terms);
       }
     }
   }
@@ -179,14 +177,32 @@ export class IndexQuery {
 
   // ---- memos
 
-  #hitsIn(segment: Segment): Uint32Array[] {
-    return this.#termKeys.map((key, at) => {
+  #useMemos(key: string): string {
+    this.#work.usesMemos?.(key);
+    return this.#index.useMemos(key);
+  }
+
+  #useMatches(suffix: string): string {
+    this.#matchesKey ??= this.#useMemos(`&${this.#search!.minTerms}${JSON.stringify(this.#termKeys)}${suffix}`);
+    return this.#matchesKey;
+  }
+
+  #searchIn(segment: Segment): Searched {
+    const search = this.#search!;
+    const matchesKey = this.#useMatches("");
+    const terms = this.#termKeys.map((key, at) => {
       const memo = segment.memoOf(key, TermHits);
       const newRows = segment.count - memo.upTo;
-      if (newRows > 0) memo.update(segment.words!, this.#search!.terms[at]!);
+      if (newRows > 0) memo.update(segment.words!, search.terms[at]!);
       if (newRows >= this.#stepRows) this.#work.afterStep(key);
-      return memo.hits;
+      return memo;
     });
+    if (terms.filter(({ hits }) => hits.length > 0).length < search.minTerms) return { terms, matches: noMatches };
+    const matches = segment.memoOf(matchesKey, SearchMatches);
+    const newRows = segment.count - matches.upTo;
+    if (newRows > 0) matches.update(segment, terms, search.minTerms === terms.length);
+    if (newRows >= this.#stepRows) this.#work.afterStep(matchesKey);
+    return { terms, matches };
   }
 
   #outcomesIn(segment: Segment): RowOutcomes {
@@ -214,20 +230,70 @@ export class IndexQuery {
   }
 }
 
-function nextAbove(ranks: Float64Array, from: number, count: number, floor: number, takesTies: boolean): number {
+/** The matches in a piece that are better than the last of `top`, at the time when each is reached. */
+function* contenders(
+  piece: SegmentPiece,
+  { terms, matches }: Searched,
+  ranking: Ranking,
+  top: TopItems<RankedRow>,
+): Generator<RankedRow, void> {
+  const { segment } = piece;
+  const { rows, ranks } = matches;
+  if (rows.length === 0) return;
+  const lengths = lengthsIn(piece);
+  let distance = ranking.distanceTo(matches.ranking!);
+  let singleRanks = 0;
+  // The segments come in order, so a row loses a tie with one of an earlier segment.
+  const next = (from: number): number =>
+    nextAbove(ranks, from, (top.last?.rank ?? 0) - distance, top.last?.segment === segment);
+  for (let at = next(0); at < rows.length; at = next(at + 1)) {
+    const row = rows[at]!;
+    if (lengths[row] === 0) continue;
+    if (distance > 0 && ++singleRanks * rowsPerSingleRank > rows.length) {
+      matches.rankAgain(segment, terms, ranking);
+      distance = 0;
+    }
+    const ranked = { rank: distance === 0 ? ranks[at]! : matches.rankAt(at, segment, terms, ranking), segment, row };
+    if (top.last === undefined || top.compare(ranked, top.last) < 0) yield ranked;
+  }
+}
+
+function nextAbove(ranks: Float64Array, from: number, floor: number, takesTies: boolean): number {
   let at = from;
-  while (at < count && ranks[at]! <= floor && !(takesTies && ranks[at] === floor)) at++;
+  while (at < ranks.length && ranks[at]! <= floor && !(takesTies && ranks[at] === floor)) at++;
   return at;
 }
 
-function addStatistics(ranking: Ranking, piece: SegmentPiece, hitsByTerm: readonly Uint32Array[]): void {
+function addStatistics(ranking: Ranking, piece: SegmentPiece, terms: readonly TermHits[]): void {
   const { segment, low, high } = piece;
   const lengths = lengthsIn(piece);
   ranking.rowCount += high - low;
-  if (lengths === segment.lengths) ranking.totalLength += segment.totalLength;
+  const isWhole = lengths === segment.lengths;
+  if (isWhole) ranking.totalLength += segment.totalLength;
   else for (let rank = low; rank < high; rank++) ranking.totalLength += lengths[segment.order[rank]!]! - 1;
-  for (const [term, hits] of hitsByTerm.entries())
-    ranking.rowsWithTerm[term]! += high - low === segment.count ? hits.length : countHits(hits, lengths);
+  for (const [at, term] of terms.entries())
+    ranking.rowsWithTerm[at]! += isWhole ? term.countLive(segment) : countHits(term.hits, lengths);
+}
+
+function countHits(hits: Uint32Array, lengths: Uint32Array): number {
+  let count = 0;
+  for (let at = 0; at < hits.length; at++) if (lengths[hits[at]! & rowMask] !== 0) count++;
+  return count;
+}
+
+/** Those of the rows that are in the piece. The next call overwrites them. */
+function rowsIn(piece: SegmentPiece, rows: Uint16Array): Uint16Array {
+  const lengths = lengthsIn(piece);
+  liveRows = withRoom(liveRows, rows.length);
+  let count = 0;
+  for (let at = 0; at < rows.length; at++) if (lengths[rows[at]!] !== 0) liveRows[count++] = rows[at]!;
+  return liveRows.subarray(0, count);
+}
+
+function flagsOf(rows: Uint16Array, count: number): Uint8Array {
+  const flags = new Uint8Array(count);
+  for (let at = 0; at < rows.length; at++) flags[rows[at]!] = 1;
+  return flags;
 }
 
 /** Like the segment's `lengths`, with the rows outside of the piece as dead ones. The next call overwrites it. */
@@ -242,14 +308,14 @@ class IndexedRow implements SelectedRow {
   readonly #query: IndexQuery;
   readonly #segment: Segment;
   readonly #row: number;
-  readonly #matches: JoinedHits | undefined;
+  readonly #terms: readonly TermHits[] | undefined;
   #position: string | undefined;
 
-  constructor(query: IndexQuery, segment: Segment, row: number, matches?: JoinedHits) {
+  constructor(query: IndexQuery, segment: Segment, row: number, terms?: readonly TermHits[]) {
     this.#query = query;
     this.#segment = segment;
     this.#row = row;
-    this.#matches = matches;
+    this.#terms = terms;
   }
 
   get group(): string {
@@ -283,7 +349,7 @@ class IndexedRow implements SelectedRow {
   }
 
   weightOf(_term: unknown, at: number): number {
-    return this.#matches!.weightOf(this.#row, at);
+    return this.#terms![at]!.weightOf(this.#row);
   }
 
   outcomeOf(): RowOutcome | undefined {

@@ -10,7 +10,7 @@ import { clipBounds, type SpanBounds } from "../scan/row-spans.ts";
 import { GroupIndex } from "./group-index.ts";
 
 export const dayMs = 86_400_000;
-/** More changes than this are applied between turns. Fewer wait for the next selection. */
+/** More changes than this are applied between turns. Fewer wait for the next selection, unless the index is wanted. */
 const maxPending = 256;
 /** How long the index of a waiting turn is kept for its next try. */
 export const pinMs = 15_000;
@@ -139,7 +139,7 @@ export class ListIndexes {
     const index = this.get(list, group);
     if (index === undefined) return undefined;
     index.pending.set(positionOfRow(at, group), row);
-    if (--index.changesLeft === 0 || index.pending.size >= maxPending) this.due.add(index);
+    if (--index.changesLeft === 0 || index.isWanted || index.pending.size >= maxPending) this.due.add(index);
     return index;
   }
 

@@ -5,7 +5,7 @@ import { Dictionary } from "./dictionary.ts";
 import { bytesOfArrays, withRoom } from "./typed-arrays.ts";
 
 /** Numbers of rows have 15 bits. */
-const maxRows = 32_768;
+export const maxRows = 32_768;
 const space = 32;
 
 let text = new Uint8Array(0);
@@ -21,6 +21,13 @@ export class RowWeights {
     const before = this.byRow[row]!;
     if (before === 0) this.rows[this.count++] = row;
     this.byRow[row] = before === 0 ? weight : addWeights(before, weight);
+  }
+
+  /** Puts `rows` into ascending order. They all lie between these two. */
+  sort(low: number, high: number): void {
+    const { rows, byRow, count } = this;
+    if (32 * count < high - low) rows.subarray(0, count).sort();
+    else for (let row = low, at = 0; at < count; row++) if (byRow[row] !== 0) rows[at++] = row;
   }
 
   clear(): void {

@@ -4,6 +4,7 @@
  */
 import { addWeights, prefixWeight, type SearchTerm, type TermRun, wholeWeight } from "../scan/search-term.ts";
 import { type Dictionary, maxWords } from "./dictionary.ts";
+import type { Segment } from "./segment.ts";
 import { RowWeights, type SegmentWords } from "./segment-words.ts";
 
 /** A hit is one number: its weight above the bits of its row. */
@@ -26,10 +27,13 @@ interface Anchor {
 }
 
 export class TermHits {
-  /** In no order, and with dead rows. */
+  /** In the order of their rows, and with dead ones. */
   hits = noHits;
   /** Rows never change, so only those from here on have yet to be searched. */
   upTo = 0;
+  /** How many of the hits are among the first `#deadUpTo` dead rows. */
+  #deadHits = 0;
+  #deadUpTo = 0;
 
   get memoryBytes(): number {
     return this.hits.byteLength + 200;
@@ -44,15 +48,47 @@ export class TermHits {
     if (term.runs.length === 1) addWord(words, term, this.upTo);
     else addSequence(words, term, this.upTo);
     if (term.variant !== undefined) addVariant(words, term.variant, this.upTo);
-    this.upTo = words.rowCount;
-    if (found.count === 0) return;
-    const hits = new Uint32Array(this.hits.length + found.count);
-    hits.set(this.hits, found.count);
     const { rows, byRow, count } = found;
-    for (let at = 0; at < count; at++) hits[at] = (byRow[rows[at]!]! << rowBits) | rows[at]!;
-    found.clear();
-    this.hits = hits;
+    if (count > 0) {
+      found.sort(this.upTo, words.rowCount);
+      const known = this.hits.length;
+      const hits = new Uint32Array(known + count);
+      hits.set(this.hits);
+      for (let at = 0; at < count; at++) hits[known + at] = (byRow[rows[at]!]! << rowBits) | rows[at]!;
+      found.clear();
+      this.hits = hits;
+    }
+    this.upTo = words.rowCount;
   }
+
+  /** 0 if the row does not have the term. */
+  weightOf(row: number): number {
+    const hit = this.hits[seek(this.hits, 0, row)] ?? 0;
+    return (hit & rowMask) === row ? hit >>> rowBits : 0;
+  }
+
+  /** The hits must be up to date. */
+  countLive({ dead }: Segment): number {
+    for (; this.#deadUpTo < dead.length; this.#deadUpTo++)
+      if (this.weightOf(dead[this.#deadUpTo]!) !== 0) this.#deadHits++;
+    return this.hits.length - this.#deadHits;
+  }
+}
+
+/** The index of the first hit from `from` on whose row is not below this one. The search gallops, so a near one is found at once. */
+export function seek(hits: Uint32Array, from: number, row: number): number {
+  let low = from;
+  let high = from;
+  for (let step = 1; high < hits.length && (hits[high]! & rowMask) < row; step *= 2) {
+    low = high + 1;
+    high = Math.min(high + step, hits.length);
+  }
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((hits[middle]! & rowMask) < row) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function addWord(words: SegmentWords, term: SearchTerm, firstRow: number): void {

@@ -111,6 +111,61 @@ for (const limits of settings)
     assert.equal(scanning.indexBytes, 0);
   });
 
+test("a repeated search ranks as a scan does, while writes move the statistics by little or by much", () => {
+  const random = new Random(firstSeedOf(1));
+  const shelves = [new Shelf({ limits: { segmentRows: 512 } }), new Shelf({ limits: { selectMemoryBytes: 0 } })];
+  const drawRow = (order: number, words: readonly string[], maxWords: number): Entry => {
+    const text = Array.from({ length: 1 + random.below(maxWords) }, () => random.from(words)).join(" ");
+    return { group: ["t"], order, text, row: order };
+  };
+  const words = ["ant", "ant", "ant", "antler", "bee", "bee", "cat", "other", "x"];
+  const set = (id: number, rows: Entry[]): void => {
+    for (const shelf of shelves) shelf.run(() => note(id).set(rows));
+  };
+  for (let id = 0; id < 150; id++)
+    set(
+      id,
+      Array.from({ length: 10 }, (_, at) => drawRow(10 * id + at, words, 30)),
+    );
+  for (let step = 0; step < 60; step++) {
+    const [id, count] = [random.below(150), random.from([1, 10, 10, 100])];
+    const own = random.from([words, ["cat"], ["bee", "x"], ["somethingverylong"]]);
+    set(
+      id,
+      Array.from({ length: count }, (_, at) => drawRow(10 * id + (10 * at) / count, own, 30)),
+    );
+    const [got, expected] = shelves.map((shelf) =>
+      shelf.run(() => [
+        select(byTag("t"), { search: "ant" }).best(3),
+        select(byTag("t"), { search: "bee cat" }).best(5),
+        select(byTag("t"), { search: "ant bee cat", anyTerm: true, from: 95 }).best(5),
+      ]),
+    );
+    assert.deepEqual(got, expected, `step ${step}`);
+  }
+});
+
+test("a search of many common words comes in slices, also when the hits of each are known, and while rows change", () => {
+  const shelf = new Shelf({ limits: { segmentRows: 64 }, watch: slicingWatch() });
+  const words = ["ant", "bee", "cat", "dog"];
+  shelf.run(() => note(0).set(manyRows("t", 1_000, words.join(" "))));
+  for (const search of words) shelf.run(() => select(byTag("t"), { search }).count());
+  for (const [method, value] of [
+    ["count", 1_001],
+    ["best", [7, 0]],
+  ] as const) {
+    const answer = shelf.begin(() => select(byTag("t"), { search: words.join(" ") })[method](2), { mustRead: true });
+    let writes = 0;
+    for (; answer() === undefined && writes < 100; writes++) {
+      shelf.call(`${noteName(1)}.set`, [[{ group: ["t"], order: 1_000, row: 7, text: `${words} ant` }]]);
+      shelf.call(`${noteName(2)}.set`, [[{ group: ["t"], order: 9 * writes, row: 0, text: "x".repeat(writes) }]]);
+      shelf.pass(10);
+    }
+    assert.ok(writes > 1);
+    assert.deepEqual(answer(), { ok: true, value });
+  }
+});
+
 test("writes and sweeps reach the index without a read from the files", (t) => {
   const shelf = new Shelf({ sleepsNow: () => true }).fill([{ order: 100.5, text: "apple" }]);
   shelf.run(() => note(1).set(manyRows("t", 400)));

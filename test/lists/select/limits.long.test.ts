@@ -1,4 +1,4 @@
-/** Goal: only a selection that passes its rows one by one has a limit of rows, and the others have one of memory. Method: groups of these sizes. */
+/** Goal: only a selection without an index, or over `anyOf`, has a limit of rows, and the others have one of memory. Method: groups of these sizes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { select } from "#maceken/index.js";
@@ -53,11 +53,17 @@ test("a group that has not fitted is refused without another read, and its range
   );
 });
 
-test("a callback whose results cannot be kept runs for at most 100,000 rows, which are counted after the search", () => {
+test("a callback whose results cannot be kept runs once for each row of a large group, and gets a warning", () => {
   const shelf = shelfOfRows(120, 100_000_000);
   const ask = (search: string) => select(byTag("t"), { where: opaque, search });
-  assert.throws(() => shelf.run(() => ask("").count()), { code: "MK_LIST_REFUSED", remedy: /callbacks/ });
-  assert.throws(() => shelf.run(() => ask("pear").count()), { code: "MK_LIST_REFUSED", remedy: /callbacks/ });
+  const warnings = () => shelf.notes.filter(({ message }) => /has run its callbacks/.test(message));
+  assert.deepEqual([shelf.run(() => ask("apple").count()), warnings()], [12_000, []]);
+  assert.deepEqual(
+    shelf.run(() => [ask("").count(), ask("pear").count()]),
+    [120_000, 108_000],
+  );
+  assert.equal(warnings().length, 1);
+  assert.match(String(warnings()[0]!.fields!["remedy"]), /Write its callbacks in the call/);
   assert.deepEqual(
     shelf.run(() => [ask("apple").count(), ask("pear").best(2), ask("pear").page({ limit: 2, reverse: true }).rows]),
     [12_000, [1, 2], [119_999, 119_998]],
