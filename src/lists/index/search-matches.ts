@@ -6,7 +6,7 @@ import type { Ranking } from "../scan/ranking.ts";
 import type { Segment } from "./segment.ts";
 import { maxRows } from "./segment-words.ts";
 import { rowBits, rowMask, seek, type TermHits } from "./term-hits.ts";
-import { withRoom } from "./typed-arrays.ts";
+import { extended, withRoom } from "./typed-arrays.ts";
 
 const noRows = new Uint16Array(0);
 const noRanks = new Float64Array(0);
@@ -25,7 +25,7 @@ export class SearchMatches {
   ranking: Ranking | undefined;
 
   get memoryBytes(): number {
-    return this.rows.byteLength + this.ranks.byteLength + 600;
+    return this.rows.buffer.byteLength + this.ranks.buffer.byteLength + 600;
   }
 
   /** The hits must be up to date. */
@@ -36,8 +36,7 @@ export class SearchMatches {
     const added = needsAll ? intersect(newHits) : unite(newHits, upTo, count);
     this.upTo = count;
     if (added === 0) return;
-    this.rows = new Uint16Array(rows.length + added);
-    this.rows.set(rows);
+    this.rows = extended(rows, added);
     this.rows.set(joined.subarray(0, added), rows.length);
   }
 
@@ -46,8 +45,7 @@ export class SearchMatches {
     const { rows, ranks } = this;
     if (ranks.length === rows.length) return 0;
     this.ranking ??= ranking;
-    this.ranks = new Float64Array(rows.length);
-    this.ranks.set(ranks);
+    this.ranks = extended(ranks, rows.length - ranks.length);
     rankRows(segment, terms, this.ranking, rows.subarray(ranks.length), this.ranks.subarray(ranks.length));
     return rows.length - ranks.length;
   }

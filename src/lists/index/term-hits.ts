@@ -6,12 +6,15 @@ import { addWeights, prefixWeight, type SearchTerm, type TermRun, wholeWeight } 
 import { type Dictionary, maxWords } from "./dictionary.ts";
 import type { Segment } from "./segment.ts";
 import { RowWeights, type SegmentWords } from "./segment-words.ts";
+import { extended } from "./typed-arrays.ts";
 
 /** A hit is one number: its weight above the bits of its row. */
 export const rowBits = 15;
 export const rowMask = (1 << rowBits) - 1;
 /** Each anchor of a sequence has one bit in `marks`. */
 const maxAnchors = 24;
+/** So few new rows are searched by the term's expression, which makes a repeated search of 16 letters seven times as fast. */
+const maxScannedRows = 16;
 const noHits = new Uint32Array(0);
 
 /** They are allocated at the first search, and empty between two. */
@@ -36,7 +39,7 @@ export class TermHits {
   #deadUpTo = 0;
 
   get memoryBytes(): number {
-    return this.hits.byteLength + 200;
+    return this.hits.buffer.byteLength + 200;
   }
 
   update(words: SegmentWords, term: SearchTerm): void {
@@ -44,16 +47,13 @@ export class TermHits {
     candidates ??= new RowWeights();
     withMixed ??= new RowWeights();
     marks ??= new Uint32Array(maxWords + 1);
-    words.updatePostings();
-    if (term.runs.length === 1) addWord(words, term, this.upTo);
-    else addSequence(words, term, this.upTo);
-    if (term.variant !== undefined) addVariant(words, term.variant, this.upTo);
+    if (this.upTo > 0 && words.rowCount - this.upTo <= maxScannedRows) addScanned(words, term, this.upTo);
+    else addIndexed(words, term, this.upTo);
     const { rows, byRow, count } = found;
     if (count > 0) {
       found.sort(this.upTo, words.rowCount);
       const known = this.hits.length;
-      const hits = new Uint32Array(known + count);
-      hits.set(this.hits);
+      const hits = extended(this.hits, count);
       for (let at = 0; at < count; at++) hits[known + at] = (byRow[rows[at]!]! << rowBits) | rows[at]!;
       found.clear();
       this.hits = hits;
@@ -89,6 +89,20 @@ export function seek(hits: Uint32Array, from: number, row: number): number {
     else high = middle;
   }
   return low;
+}
+
+function addScanned(words: SegmentWords, term: SearchTerm, firstRow: number): void {
+  for (let row = firstRow; row < words.rowCount; row++) {
+    const weight = term.weightIn(words.textOf(row), 0);
+    if (weight !== 0) found.add(row, weight);
+  }
+}
+
+function addIndexed(words: SegmentWords, term: SearchTerm, firstRow: number): void {
+  words.updatePostings();
+  if (term.runs.length === 1) addWord(words, term, firstRow);
+  else addSequence(words, term, firstRow);
+  if (term.variant !== undefined) addVariant(words, term.variant, firstRow);
 }
 
 function addWord(words: SegmentWords, term: SearchTerm, firstRow: number): void {
