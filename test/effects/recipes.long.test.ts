@@ -59,10 +59,9 @@ test("throttled faxes outlast a kill, a take-over and growing, and are sent once
   await call(await node.url(), "/offices/a/send", ["a"]);
   await node.until(/effect sendFax waits/, "stderr");
   for (const id of "bcdefgh") await call(await node.url(), `/offices/${id}/send`, [id]);
-  assert.match(
-    await command("upgrade", "--dry-run", "--strict", "data", "renamed.ts"),
-    /warn: the app has no effect sendFax/,
-  );
+  const dryRun = await folder.run("upgrade", "--dry-run", "--strict", "data", "renamed.ts");
+  assert.match(dryRun.stdout, /the app has no effect sendFax/);
+  assert.equal(dryRun.code, 6);
   await node.kill("SIGKILL");
   const old = start();
   await old.url();

@@ -2,20 +2,20 @@
 import type { AppDefinition } from "../../service/app.ts";
 import { countSleepingEffects, sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { StartNote } from "./upgrade-facts.ts";
+import type { UpgradeWarning } from "./upgrade-facts.ts";
 
-/** These are no warnings of an upgrade, because `--strict` has always let a program remove an effect. */
-export function missingEffectNotes(
+export function missingEffectWarnings(
   state: NodeState,
   { effects }: AppDefinition,
   suspects: NodeState["effects"],
-): StartNote[] {
+): UpgradeWarning[] {
   const pending = new Set<string>();
   for (const [key, { name }] of suspects) if (state.effects.has(key)) pending.add(name);
   for (const { name } of sleepingEffectTallies(state)) if (countSleepingEffects(state, name) > 0) pending.add(name);
   const missing = [...pending].filter((name) => effects[name] === undefined);
   return missing.sort().map((name) => ({
-    level: "warn",
-    message: `the app has no effect ${name} any more, so its waiting calls will fail, and become dead letters unless a handler catches the error. If you have renamed it, keep it in .outside({ … }) under the old name too, until these calls are done`,
+    kind: "effect-removed",
+    message: `the app has no effect ${name} any more, so its waiting calls will fail, and become dead letters unless a handler catches the error`,
+    remedy: "If you have renamed it, keep it in .outside({ … }) under the old name too, until these calls are done.",
   }));
 }

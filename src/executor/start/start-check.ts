@@ -21,7 +21,7 @@ import { findChangedTimers, type OnChangedTimer } from "./changed-timers.ts";
 import { renamedKindNotes } from "./check-keys.ts";
 import { findGoneAwaits } from "./gone-awaits.ts";
 import { ChangesOfStart } from "./key-changes.ts";
-import { missingEffectNotes } from "./missing-effects.ts";
+import { missingEffectWarnings } from "./missing-effects.ts";
 import { livenessOfKeys, liveRoots } from "./live-roots.ts";
 import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import { countDueKeys } from "../../turn/sorted/code-tags.ts";
@@ -226,8 +226,8 @@ export class StartCheck {
       checkHarm: () => {
         this.#harm = judgeHarm(state, risks.find(), work);
         if (sleepers.code.services.size === 0) requireNoLoss(this.#harm, this.#options.acceptLoss);
-        for (const note of this.#addWarnings(this.#harm)) this.#note(note);
-        for (const note of missingEffectNotes(state, app, survey.suspects.effects)) this.#note(note);
+        const missing = missingEffectWarnings(state, app, survey.suspects.effects);
+        for (const note of this.#addWarnings([...this.#harm, ...missing])) this.#note(note);
         if (keepsOutline !== false) noteOutline(state, app);
       },
       bringUpToDate() {
