@@ -115,17 +115,9 @@ export const tiers = [
   },
   {
     name: "ci",
-    about: "the other short tests, the kept releases, PostgreSQL and the crash points",
+    about: "the other short tests, the kept releases and PostgreSQL",
     short: [""],
-    long: [
-      "better-auth/package.",
-      "better-auth/suites.",
-      "compatibility/",
-      "database/",
-      "kernel-checking/",
-      "pack/threads.",
-      "postgres/",
-    ],
+    long: ["better-auth/package.", "better-auth/suites.", "compatibility/", "database/", "postgres/"],
   },
   {
     name: "long",
@@ -138,6 +130,9 @@ export const tiers = [
       "compatibility/cancelled-timers.",
       "compatibility/erased-names.",
       "compatibility/parts.",
+      "compatibility/program-0.3.0.",
+      "compatibility/program-0.4.0.",
+      "compatibility/program-0.5.0.",
       "compatibility/rates.",
       "compatibility/throttling.",
       "compatibility/parts-deployments.",
@@ -146,7 +141,6 @@ export const tiers = [
       "database/postgres.",
       "database/sorted-files.",
       "database/surroundings.",
-      "kernel-checking/spare.",
     ],
   },
 ];

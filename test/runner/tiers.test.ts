@@ -60,17 +60,17 @@ test("a file has shards if it declares tests for one shard, and only then", () =
   assert.deepEqual(Object.keys(shards).sort(), sharded);
 });
 
-test("CI runs each file of its tier once: all short ones, the kept releases, PostgreSQL and the crash points", () => {
+test("CI runs each file of its tier once: all short ones, the kept releases and PostgreSQL", () => {
   const steps = [...readDocument(".ci/run").matchAll(/^(?:\w+=\w+ )?step npm test(?: -- (.*))?$/gm)].map(
     ([, args]) => args?.split(" ") ?? [],
   );
   assert.deepEqual(steps[0], []);
   const run = steps.flatMap((args) => listed(...args)).sort();
   assert.deepEqual(run, listed("--tier", "ci"));
-  const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility|postgres|kernel-checking)\//;
-  // These do not fit into CI's 35 minutes.
+  const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility|postgres)\//;
+  // These do not fit into CI's 25 minutes. The tier quick opens the data of these releases too.
   const tooSlow =
-    /^test\/(?:compatibility\/(?:sources\/sources|parts|parts-deployments|cancelled-timers|erased-names|rates|throttling)|kernel-checking\/spare)\.long\./;
+    /^test\/compatibility\/(?:sources\/sources|parts|parts-deployments|program-0\.[345]\.0|cancelled-timers|erased-names|rates|throttling)\.long\./;
   assert.deepEqual(
     all.filter((file) => required.test(file) && !tooSlow.test(file) && !run.includes(file)),
     [],

@@ -85,6 +85,11 @@ export const removedSubjects: readonly {
     at: { "0.9.0": inFile("node/token-variables", 71) },
   },
   {
+    step: "23. dropped effects",
+    why: "`effects drop` ended the call that waited for the effect",
+    at: { "0.9.0": inFile("cli/effects", 96) },
+  },
+  {
     step: "24. paths in JSON",
     why: "`log --json` had the stored names of keys",
     at: { "0.9.0": inFile("observe/key-log", 75) },

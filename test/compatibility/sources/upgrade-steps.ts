@@ -19,6 +19,7 @@ export type Step =
   | "13. arguments"
   | "16. dashboards"
   | "18. owners"
+  | "23. dropped effects"
   | "24. paths in JSON";
 
 interface Replacement {
