@@ -246,3 +246,10 @@ export function describeError(error: unknown): string {
   if (error instanceof MaceKenError) return `${error.code}: ${error.message}\n  remedy: ${error.remedy}`;
   return stackOf(error) ?? nameAndMessageOf(error);
 }
+
+/** A handler for `catch` that ignores a MaceKenError with one of these codes, or with any code if none is given. It throws other errors again. */
+export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof MaceKenError) || (codes.length > 0 && !codes.includes(error.code as ErrorCode))) throw error;
+  };
+}

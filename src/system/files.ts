@@ -11,6 +11,7 @@ import {
   rmSync,
   statSync,
   writeFileSync,
+  readFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
@@ -175,4 +176,13 @@ export function ignoreInGit(directory: string): void {
     // A crash may have left the file empty.
     if (!statSync(path, { throwIfNoEntry: false })?.size) writeFileSync(path, "*\n", { mode: 0o600 });
   } catch {}
+}
+
+/** Undefined if the file is missing, or cannot be read. */
+export function textIfReadable(path: string | URL): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
 }

@@ -34,7 +34,7 @@ function read(content: string | Buffer, { name = "rows.csv", required = [], enco
       warnings: source.warnings?.().join("\n"),
     };
   } finally {
-    text.close();
+    text[Symbol.dispose]();
   }
 }
 

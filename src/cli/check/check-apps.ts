@@ -3,7 +3,6 @@
  * Generates such a model, searches it, and reports the model and the findings.
  */
 import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
-import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
 import { judgeCommit } from "../../check/commit/judge-commit.ts";
 import type { RealCall } from "../../check/commit/real-calls.ts";
@@ -16,7 +15,7 @@ import { print, printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { jsonOfSearch, reportOfSearch } from "./generated-report.ts";
 import { worldAsModule } from "./generated-module.ts";
-import { exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
+import { exportOptions, writeFinding } from "./trace-output.ts";
 
 /** The check of a commit has a budget of its own, so its limit only ends a handler that never returns. */
 const defaultSeconds = { races: 20, commit: 900 } as const;
@@ -75,19 +74,12 @@ export async function checkApps(
       ? exitCode.ok
       : exitCode.incomplete;
 
-  const written: string[] = [];
-  const out = values["trace"] ?? (json || flags["no-trace"] === true ? undefined : `${name}.trace.json`);
-  if (out !== undefined) {
-    writeTraceFile(out, counterexample, {
-      world: path,
-      deployment,
-      directories: new Map(),
-      apps: new Map(apps.map((each) => [each.name, each.path])),
-      scenario: scenarioAsText(finding.scenario),
-    });
-    written.push(`the trace is in ${out}; to step through it: maceken replay ${out}`);
-  }
-  written.push(...(await writeExports(counterexample, values, basename(path))));
-  if (!json) await print(`\n${written.map((line) => `${line}\n`).join("")}`);
+  await writeFinding(input, counterexample, name, {
+    world: path,
+    deployment,
+    directories: new Map(),
+    apps: new Map(apps.map((each) => [each.name, each.path])),
+    scenario: scenarioAsText(finding.scenario),
+  });
   return exitCode.violated;
 }

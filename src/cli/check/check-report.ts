@@ -7,6 +7,7 @@ import type { CheckOptions, CheckResult, CheckProgress, FailedMessage, Verdict }
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { everythingEnds, type WorldDefinition, noHandlerThrows } from "../../sim/world/world-definition.ts";
+import { countText } from "../command/output.ts";
 
 export interface ReportFacts {
   readonly definition: Pick<WorldDefinition, "properties" | "constraint" | "symmetric" | "mayWaitForever">;
@@ -60,8 +61,8 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
       ].join("\n");
     pieces.push(traceTable({ steps: trace, ...marks }));
     if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
-      pieces.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
-    else pieces.push(`${turns(trace.length - 1)}\n`);
+      pieces.push(`${countText(trace.length - 1, "turn")}: no shorter trace leads to a violation\n`);
+    else pieces.push(`${countText(trace.length - 1, "turn")}\n`);
   }
   return pieces.join("\n");
 }
@@ -79,10 +80,6 @@ export function formatDeployment(deployment: CheckResult["deployment"]): string 
 /** Whether the properties hold, and the search has left out nothing but what the world's constraint excludes. */
 function isOnlyConstrained({ verdict, gaps }: CheckResult): boolean {
   return verdict === "holds with gaps" && gaps.every(({ kind }) => kind === "constraint");
-}
-
-function turns(count: number): string {
-  return count === 1 ? "1 turn" : `${whole(count)} turns`;
 }
 
 function formatEnding(result: CheckResult, { definition, options }: ReportFacts): string {

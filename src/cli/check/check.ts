@@ -11,16 +11,16 @@ import { type RealCall, realCallsIn } from "../../check/commit/real-calls.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
+import { logDirectories } from "../data/parts-files.ts";
 import { chanceHidden, reportOf, inOneLine } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApps, loadDeployment, loadWorld } from "../command/load-world.ts";
-import { print, printJson, printStyled } from "../command/output.ts";
-import { usage, wholeNumber } from "../command/parse.ts";
-import { progressLine } from "../command/progress-line.ts";
+import { printJson, printStyled } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { ProgressLine } from "../command/progress-line.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
-import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
-import { requireWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
+import { requireWritable, exportOptions, writeFinding } from "./trace-output.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 
 export const command: CommandSpec = {
@@ -69,8 +69,13 @@ export const command: CommandSpec = {
     },
   ],
   options: {
-    "max-states": { type: "string", value: "N", help: "stop after this many states" },
-    "max-depth": { type: "string", value: "N", help: "go no further than this many turns from the initial state" },
+    "max-states": { type: "number", min: 0, value: "N", help: "stop after this many states" },
+    "max-depth": {
+      type: "number",
+      min: 0,
+      value: "N",
+      help: "go no further than this many turns from the initial state",
+    },
     "max-seconds": {
       type: "number",
       min: 0,
@@ -79,11 +84,12 @@ export const command: CommandSpec = {
       help: "stop after this time, such as 90 or 5min",
     },
     walk: {
-      type: "string",
+      type: "number",
+      min: 0,
       value: "STEPS",
       help: "for worlds that are too large: take random walks instead, this many steps in total",
     },
-    seed: { type: "string", value: "N", help: "seed for the random walks (default: random, printed)" },
+    seed: { type: "number", min: 0, value: "N", help: "seed for the random walks (default: random, printed)" },
     from: {
       type: "string",
       value: "DIR",
@@ -109,7 +115,8 @@ export const command: CommandSpec = {
     },
     strict: { type: "boolean", help: `exit code ${exitCode.incomplete} also if anything is not fully explored` },
     firings: {
-      type: "string",
+      type: "number",
+      min: 0,
       value: "N",
       help: "how often a periodic timer fires if it would make the world endless; default 2",
     },
@@ -125,7 +132,8 @@ export const command: CommandSpec = {
       help: "also try this fault at any time: lost disk, or restored backup",
     },
     crashes: {
-      type: "string",
+      type: "number",
+      min: 0,
       value: "N",
       help: "maximum number of faults on all nodes together, and of restarts of each node; default 1",
     },
@@ -152,6 +160,7 @@ async function run(input: CommandInput): Promise<number> {
   const json = input.flags["json"] === true;
   const options = optionsOf(input);
   const plan = planOf(input);
+  const sources = (): string[] => input.lists["from"]!.flatMap((directory) => logDirectories(directory));
   requireWritable(input.values);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");
@@ -160,7 +169,7 @@ async function run(input: CommandInput): Promise<number> {
   const apps = await loadApps(command, files);
   if (apps !== undefined) {
     const realCalls: RealCall[] = [];
-    for (const directory of plan === undefined ? [] : input.lists["from"]!.flatMap(directoriesOfParts))
+    for (const directory of plan === undefined ? [] : sources())
       realCalls.push(
         ...(await readBesideNode(directory, (disk) => [
           ...realCallsIn(readDirectory(directory, Infinity, disk).kernel.view),
@@ -176,7 +185,7 @@ async function run(input: CommandInput): Promise<number> {
   let definition = deployment?.worldOf(present) ?? present;
   const directories = new Map<string, string>();
   const from = new Map<string, ReturnType<typeof readDirectory>>();
-  for (const directory of input.lists["from"]!.flatMap(directoriesOfParts)) {
+  for (const directory of sources()) {
     const stored = await readBesideNode(directory, (disk) => readDirectory(directory, Infinity, disk));
     const { name } = stored.kernel.view.options;
     if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
@@ -189,9 +198,9 @@ async function run(input: CommandInput): Promise<number> {
       ...exploring,
       refined: { restarts: true, ...(options.closely === true ? { order: true, time: true, chance: true } : {}) },
     });
-  const progress = progressLine(process.stderr);
+  const progress = new ProgressLine();
   const onProgress: CheckOptions["onProgress"] = (figures) =>
-    progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss()));
+    progress.show(() => inOneLine(figures, process.memoryUsage.rss()), figures.seconds);
   const watched = { ...exploring, signal: signal ?? interruptSignal(), heedsInterrupt: true, onProgress };
   const found = await (deployment
     ? deploying!.checkDeployment(present, deployment, watched)
@@ -217,36 +226,18 @@ async function run(input: CommandInput): Promise<number> {
       reportOf(result, { definition, options, coloured: process.stdout.isTTY && process.stdout.hasColors() }),
     );
   if ((result.violation?.trace.length ?? 0) > 0) {
-    const counterexample = counterexampleOf(definition, result.violation!);
-    const written: string[] = [];
-    const out =
-      input.values["trace"] ??
-      (json || input.flags["no-trace"] === true ? undefined : `${basename(file).replace(/\.\w+$/, "")}.trace.json`);
-    if (out !== undefined) {
-      writeTraceFile(out, counterexample, {
-        world: file,
-        deployment: definition === present ? undefined : deployment,
-        directories,
-        ...(options.persistence === undefined ? {} : { persistence: "none" }),
-        ...(options.faults === undefined ? {} : { faults: options.faults }),
-        ...((options.persistence ?? options.faults ?? options.crashes) === undefined
-          ? {}
-          : { crashes: options.crashes ?? 1 }),
-      });
-      written.push(`the trace is in ${out}; to step through it: maceken replay ${out}`);
-    }
-    written.push(...(await writeExports(counterexample, input.values, basename(file))));
-    if (!json) await print(`\n${written.map((line) => `${line}\n`).join("")}`);
+    await writeFinding(input, counterexampleOf(definition, result.violation!), basename(file).replace(/\.\w+$/, ""), {
+      world: file,
+      deployment: definition === present ? undefined : deployment,
+      directories,
+      ...(options.persistence === undefined ? {} : { persistence: "none" }),
+      ...(options.faults === undefined ? {} : { faults: options.faults }),
+      ...((options.persistence ?? options.faults ?? options.crashes) === undefined
+        ? {}
+        : { crashes: options.crashes ?? 1 }),
+    });
   }
   return exitOf(result, input.flags["strict"] === true);
-}
-
-/** The data directories of all parts, or the directory itself for a node in one piece. */
-function directoriesOfParts(directory: string): string[] {
-  const found = readParts(directory);
-  return found === undefined
-    ? [directory]
-    : Array.from({ length: found.count }, (_, index) => partDirectory(directory, index));
 }
 
 async function exploreByHand(
@@ -254,10 +245,8 @@ async function exploreByHand(
   options: CheckOptions & Pick<PropertyViolation, "refined">,
 ): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) throw usage(command, "--explore needs a terminal");
-  const [{ Explorer }, { stepThrough }] = await Promise.all([
-    import("../../check/trace/replay.ts"),
-    import("./step-through.ts"),
-  ]);
+  const { Explorer } = await import("../../check/trace/replay.ts");
+  const { stepThrough } = await import("./step-through.ts");
   const explorer = Explorer.after(definition, options);
   await stepThrough(
     { nodes: [...membersOf(definition.nodes).keys()], steps: explorer.steps, property: "", what: "" },
@@ -271,11 +260,6 @@ function exitOf({ verdict }: CheckResult, isStrict: boolean): number {
   return verdict === "holds" || (verdict === "holds with gaps" && !isStrict) ? exitCode.ok : exitCode.incomplete;
 }
 
-function countOf(input: CommandInput, name: string): number | undefined {
-  const text = input.values[name];
-  return text === undefined ? undefined : wholeNumber(command, `--${name}`, text, { min: 0 });
-}
-
 function planOf({ values, flags, lists }: CommandInput): DeploymentPlan | undefined {
   const release = values["deployed"];
   const plan = { rollback: flags["rollback"] === true, order: lists["deploy-order"]! };
@@ -287,34 +271,26 @@ function planOf({ values, flags, lists }: CommandInput): DeploymentPlan | undefi
 }
 
 function optionsOf(input: CommandInput): CheckOptions {
-  const count = (name: string): number | undefined => countOf(input, name);
-  const maxStates = count("max-states");
-  const maxSeconds = input.numbers["max-seconds"];
-  const maxDepth = count("max-depth");
-  const steps = count("walk");
-  const crashes = count("crashes");
-  const seed = count("seed");
+  const { "max-states": maxStates, "max-depth": maxDepth, walk: steps, seed } = input.numbers;
   if (seed !== undefined && steps === undefined) throw usage(command, "--seed needs --walk STEPS");
   if (steps !== undefined && (maxStates ?? maxDepth) !== undefined)
     throw usage(command, "--walk cannot be combined with --max-states or --max-depth");
-  const withoutDurability = input.flags["without-durability"] === true;
   const faults = input.lists["faults"]!;
   const unknown = faults.find((kind) => !isLoss(kind));
   if (unknown !== undefined)
     throw usage(command, `--faults must be one of ${lossKinds.join(", ")}, not ${JSON.stringify(unknown)}`);
-  const firings = count("firings");
   if (input.flags["no-trace"] === true && input.values["trace"] !== undefined)
     throw usage(command, "--no-trace cannot be combined with --trace");
   return {
-    ...(maxStates === undefined ? {} : { maxStates }),
-    ...(maxSeconds === undefined ? {} : { maxSeconds }),
-    ...(maxDepth === undefined ? {} : { maxDepth }),
-    ...(input.flags["closely"] === true ? { closely: true } : {}),
-    ...(steps === undefined ? {} : { walk: { steps, seed: seed ?? randomInt(2 ** 31) } }),
-    ...(withoutDurability ? { persistence: "none" } : {}),
-    ...(faults.length === 0 ? {} : { faults: faults.filter(isLoss) }),
-    ...(crashes === undefined ? {} : { crashes }),
-    ...(firings === undefined ? {} : { firings }),
+    maxStates,
+    maxSeconds: input.numbers["max-seconds"],
+    maxDepth,
+    closely: input.flags["closely"],
+    walk: steps === undefined ? undefined : { steps, seed: seed ?? randomInt(2 ** 31) },
+    persistence: input.flags["without-durability"] === true ? "none" : undefined,
+    faults: faults.length === 0 ? undefined : faults.filter(isLoss),
+    crashes: input.numbers["crashes"],
+    firings: input.numbers["firings"],
   };
 }
 

@@ -22,6 +22,11 @@ export type ShownSteps = Omit<Counterexample, "clients">;
 
 const help =
   "n next  p back  g N go to step N  s state of the node  Tab next node  x what can happen next  t N take it  q quit";
+/** By key: how many steps it goes forward. */
+const moves: Readonly<Record<string, number>> = {
+  ...{ n: 1, j: 1, right: 1, down: 1, return: 1, space: 1, pagedown: 10, end: Infinity },
+  ...{ p: -1, k: -1, left: -1, up: -1, backspace: -1, pageup: -10, home: -Infinity },
+};
 /** The share of the screen that the list of steps gets. */
 const listShare = 0.4;
 
@@ -56,35 +61,9 @@ export class ReplayScreen {
   press({ name, sequence, ctrl }: Key): boolean {
     if (ctrl === true && (name === "c" || name === "d")) return false;
     if (this.#typed !== undefined) return this.#type(name, sequence);
-    const last = this.#trace.steps.length - 1;
-    switch (name ?? sequence) {
-      case "n":
-      case "right":
-      case "down":
-      case "return":
-      case "space":
-      case "j":
-        this.#go(this.at + 1);
-        break;
-      case "p":
-      case "left":
-      case "up":
-      case "backspace":
-      case "k":
-        this.#go(this.at - 1);
-        break;
-      case "pagedown":
-        this.#go(this.at + 10);
-        break;
-      case "pageup":
-        this.#go(this.at - 10);
-        break;
-      case "home":
-        this.#go(0);
-        break;
-      case "end":
-        this.#go(last);
-        break;
+    const key = name ?? sequence ?? "";
+    if (Object.hasOwn(moves, key)) this.#go(this.at + moves[key]!);
+    switch (key) {
       case "g":
         [this.#typed, this.#typedFor] = ["", "step"];
         break;

@@ -14,7 +14,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { loadWorld } from "../command/load-world.ts";
 import { print, printJson, printNow } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { type ProgressLine, progressLine } from "../command/progress-line.ts";
+import { ProgressLine } from "../command/progress-line.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 
 const kinds: readonly FaultKind[] = [...maskedFaults, ...unmaskedFaults];
@@ -81,7 +81,7 @@ async function run(input: CommandInput): Promise<number> {
     throw usage(command, `--faults must be none or one of ${kinds.join(", ")}, not ${JSON.stringify(unknown)}`);
   const seed = input.numbers["seed"] ?? 1;
   const definition = await loadWorld(file);
-  const progress = progressLine(process.stderr);
+  const progress = new ProgressLine();
   const seeds = input.numbers["seeds"] ?? (isVerbose ? 1 : 100);
   const options = {
     ...(faults.length === 0 ? {} : { faults: kinds.filter((kind) => faults.includes(kind)) }),
@@ -114,7 +114,6 @@ async function run(input: CommandInput): Promise<number> {
 
 /** Returns the callbacks that show on the progress line which seed is running. */
 function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<InternalOptions, "atWork" | "onProgress"> {
-  const begunMs = performance.now();
   let done = 0;
   let totals = "";
   return {
@@ -124,7 +123,7 @@ function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<Inte
     },
     atWork(seed) {
       const what = seed < first + done ? "has failed and runs again" : "is running";
-      line.show((performance.now() - begunMs) / 1000, `seed ${seed} ${what}; ${done} of ${seeds} done${totals}`);
+      line.show(() => `seed ${seed} ${what}; ${done} of ${seeds} done${totals}`);
     },
   };
 }

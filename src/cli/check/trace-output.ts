@@ -1,10 +1,11 @@
 /** Writes traces, and diagrams and logs made from them, to files. The commands check and replay use it. */
 import { existsSync, statSync, writeFileSync } from "node:fs";
-import { dirname, isAbsolute, relative, resolve } from "node:path";
+import { basename, dirname, isAbsolute, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { type Counterexample, traceFormat, writeTrace, type TraceFile } from "../../check/trace/counterexample.ts";
 import type { Deployment } from "../../check/deploy/deployment.ts";
-import type { OptionSpec } from "../command/command.ts";
+import type { OptionSpec, CommandInput } from "../command/command.ts";
+import { print } from "../command/output.ts";
 import { version } from "../command/package-files.ts";
 
 export const exportOptions = {
@@ -25,8 +26,21 @@ export interface TraceOrigin extends Pick<TraceFile, "persistence" | "faults" | 
   readonly deployment?: Deployment | undefined;
 }
 
-/** Errors: MK_USAGE. */
-export function writeTraceFile(
+/** Writes the files that the options of `check` ask for, and says where they are. The trace is called `name` by default. Errors: MK_USAGE. */
+export async function writeFinding(
+  { values, flags }: CommandInput,
+  counterexample: Counterexample,
+  name: string,
+  origin: TraceOrigin,
+): Promise<void> {
+  const out = values["trace"] ?? (flags["json"] || flags["no-trace"] ? undefined : `${name}.trace.json`);
+  if (out !== undefined) writeTraceFile(out, counterexample, origin);
+  const written = await writeExports(counterexample, values, basename(origin.world));
+  if (out !== undefined) written.unshift(`the trace is in ${out}; to step through it: maceken replay ${out}`);
+  if (flags["json"] !== true) await print(`\n${written.map((line) => `${line}\n`).join("")}`);
+}
+
+function writeTraceFile(
   out: string,
   counterexample: Counterexample,
   { world, directories, apps, deployment, ...rest }: TraceOrigin,

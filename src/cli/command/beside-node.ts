@@ -1,6 +1,6 @@
 /** Reads a log whose node may be running, and may replace its files faster than the command can read them. */
 import { resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { ignoring } from "../../base/error.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
@@ -29,7 +29,8 @@ export async function readBesideNode<T>(
   let freezes = freezesAtOnce && (await lockOwner(directory)) !== undefined;
   const attempt = async (): Promise<T> => {
     if (freezes) {
-      await protectSegments(directory);
+      // The node may hang, or be of a release that is too old. Open files still last longer than their names.
+      await callControl(directory, { command: "segments protect" }, answerTimeoutMs).catch(ignoring());
       disk.freeze(directory);
     }
     freezes = true;
@@ -39,14 +40,5 @@ export async function readBesideNode<T>(
     return await whileRunning(directory, attempt);
   } finally {
     if (!staysFrozen) disk.thaw();
-  }
-}
-
-async function protectSegments(directory: string): Promise<void> {
-  try {
-    await callControl(directory, { command: "segments protect" }, answerTimeoutMs);
-  } catch (error) {
-    // The node may hang, or be of a release that is too old. Open files still last longer than their names.
-    if (!(error instanceof MaceKenError)) throw error;
   }
 }

@@ -4,6 +4,7 @@
  */
 import { createReadStream } from "node:fs";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -39,15 +40,10 @@ const remedy =
 
 /** `path` may be a pipe. Errors: MK_FILE_NOT_FOUND, MK_USAGE. */
 export async function readDashboards(path: string): Promise<NodeDashboard[]> {
-  const pieces: Buffer[] = [];
-  try {
-    for await (const piece of createReadStream(path, { end: maxBytes })) pieces.push(piece as Buffer);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+  const bytes = await buffer(createReadStream(path, { end: maxBytes })).catch(({ code }: NodeJS.ErrnoException) => {
     throw new MaceKenError("MK_FILE_NOT_FOUND", `the list of nodes cannot be read from ${path} (${code})`, { remedy });
-  }
+  });
   const wrong = (what: string): MaceKenError => new MaceKenError("MK_USAGE", `${path}${what}`, { remedy });
-  const bytes = Buffer.concat(pieces);
   if (bytes.length > maxBytes) throw wrong(" is larger than 1 MiB");
   const found = new Map<string, NodeDashboard>();
   for (const [i, line] of legacyHookDecode(bytes)

@@ -7,10 +7,10 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { readCopy } from "../../database/read-copy.ts";
 import { type RemoteFiles, remoteFiles } from "../../log/disk/pinning-disk-node.ts";
 import { endThread, startThread } from "../../system/threads.ts";
-import { ByteProgress } from "./byte-progress.ts";
 import type { CopyNeeds } from "./log-option.ts";
 import type { RangeAnswer, RangeRequest, RemoteThreadData } from "./database-thread.ts";
 import type { DatabaseSession } from "../../database/session.ts";
+import { ByteProgress } from "./progress-line.ts";
 
 interface RemoteFile {
   readonly id: string;
@@ -43,9 +43,8 @@ export async function withCopy<T>(
     if (fetchesOnDemand) files = await DatabaseFiles.open(session, url, node);
   };
   const progress = new ByteProgress("fetched from the database");
-  const onFetched = (bytes: number): void => progress.set(bytes);
-  const options = { orStandby, skipsSorted: skipsSorted || fetchesOnDemand, inSnapshot, onFetched };
-  const { directory, remove } = await readCopy(url, node, options).finally(() => progress.end());
+  const options = { orStandby, skipsSorted: skipsSorted || fetchesOnDemand, inSnapshot, onFetched: progress.set };
+  const { directory, remove } = await readCopy(url, node, options).finally(progress.clear);
   if (files !== undefined) remoteFiles.set(directory, files);
   try {
     return await action(directory);

@@ -2,10 +2,11 @@
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { hintForUnknown } from "../../base/removed-names.ts";
+import { textIfReadable } from "../../system/files.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";
 import { print, printJson } from "./output.ts";
-import { errorPage } from "./package-files.ts";
+import { packageFile } from "./package-files.ts";
 
 export const command: CommandSpec = {
   name: "explain",
@@ -35,7 +36,8 @@ async function run(input: CommandInput): Promise<number> {
     );
   }
   const { remedy, retriable, didNotRun } = errorCodes[code as ErrorCode];
-  const page = errorPage(code);
+  // The package may have been built without the pages.
+  const page = textIfReadable(packageFile(`docs/errors/${code}.md`));
   if (input.flags["json"] === true)
     await printJson({ code, remedy, retriable, certainlyDidNotRun: didNotRun, page: page ?? null });
   else

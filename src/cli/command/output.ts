@@ -48,6 +48,10 @@ export function printReport(report: unknown): Promise<void> {
   return printJson(withKeyPaths(report));
 }
 
+export function countText(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
 /** It goes to stderr, so that stdout has only what scripts read. */
 export function printWarning(text: string): void {
   process.stderr.write(`warning: ${visibleText(text)}\n`);

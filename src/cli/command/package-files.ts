@@ -7,15 +7,6 @@ export function version(): string {
   return (JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as { version: string }).version;
 }
 
-/** The page of an error code, or undefined if the package was built without the pages. */
-export function errorPage(code: string): string | undefined {
-  try {
-    return readFileSync(packageFile(`docs/errors/${code}.md`), "utf8");
-  } catch {
-    return undefined;
-  }
-}
-
 export function packageFile(name: string): string {
   return fileURLToPath(packageUrl(name));
 }

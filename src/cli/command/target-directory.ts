@@ -5,8 +5,8 @@
 import { resolve } from "node:path";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { ByteProgress } from "./byte-progress.ts";
 import type { CommandInput } from "./command.ts";
+import { ByteProgress } from "./progress-line.ts";
 
 export interface TargetDirectory {
   readonly directory: string;
@@ -39,8 +39,7 @@ export async function withTarget<T>(
   const { findDatabase, OwnedLog } = await import("../../database/owned-log.ts");
   const found = await findDatabase(log, location, 0);
   const progress = new ByteProgress("fetched from the database");
-  const onFetched = (bytes: number): void => progress.set(bytes);
-  const owned = await OwnedLog.open(found, () => {}, acceptsLoss, onFetched).finally(() => progress.end());
+  const owned = await OwnedLog.open(found, () => {}, acceptsLoss, progress.set).finally(progress.clear);
   const { disk } = owned;
   try {
     const done = await action({

@@ -19,10 +19,10 @@ import {
 } from "../../archive/stretches.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table } from "../command/output.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { linesToCompare, namesakeWarning } from "./namesakes.ts";
 import { describeStranded } from "./stranded-turns.ts";
 
@@ -125,7 +125,7 @@ async function verify(store: ObjectStore, survey: ArchiveSurvey): Promise<MaceKe
       return bytes;
     },
   });
-  return checkArchive(counted, survey, { temporary: tmpdir(), loadTurns }).finally(() => progress.end());
+  return checkArchive(counted, survey, { temporary: tmpdir(), loadTurns }).finally(progress.clear);
 }
 
 /** Parts are left out, because they are restored with their part 0. */

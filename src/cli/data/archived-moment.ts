@@ -6,7 +6,6 @@
  * gets more parts (shards). Its *incarnation* is the ID of its data, which a restore changes.
  */
 import { mkdirSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
 import { isSameIncarnation } from "../../archive/archive-names.ts";
@@ -35,13 +34,14 @@ import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.
 import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { linesToCompare, namesakeWarning, requireClearChoice, withIncarnation, withOwnPart } from "./namesakes.ts";
 import { findCut } from "./parts-cut.ts";
+import { temporaryDirectory } from "./restore-target.ts";
 import { describeStranded, type StrandedTurns } from "./stranded-turns.ts";
 
 /** The sequence numbers of the channel between the node and a peer. */
@@ -92,14 +92,12 @@ export async function isArchive(location: string, input: CommandInput): Promise<
 }
 
 /**
- * `action` gets one moment, or one for each part of a node in parts, and why damaged objects were left out. The temporary directory is created beside
- * `target`, or without one in the system's temporary folder.
+ * `action` gets one moment, or one for each part of a node in parts, and why damaged objects were left out.
  */
 export async function withArchived<T>(
   command: CommandSpec,
   input: CommandInput,
   location: string,
-  target: string | undefined,
   action: (moments: readonly ArchivedMoment[], skipped: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const readable = new ReadableObjects(openStore(location));
@@ -107,7 +105,7 @@ export async function withArchived<T>(
   const skipped = (): string[] => readable.problems.map(({ message }) => message);
   for (;;)
     try {
-      return await withMoments(command, input, readable.store, target, (moments) => action(moments, skipped()));
+      return await withMoments(command, input, readable.store, (moments) => action(moments, skipped()));
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       const maySkip = skipsDamage || withOtherSnapshot.has(Object(error.details));
@@ -121,7 +119,6 @@ async function withMoments<T>(
   command: CommandSpec,
   input: CommandInput,
   store: ObjectStore,
-  target: string | undefined,
   action: (moments: readonly ArchivedMoment[]) => Promise<T>,
 ): Promise<T> {
   const skipsDamage = input.flags["skip-damaged"] === true;
@@ -140,49 +137,37 @@ async function withMoments<T>(
   const stretch = stretchOf(store, survey, name, wanted);
   if (dataId === undefined) requireClearChoice(lines, stretch);
   const warning = dataId === undefined ? namesakeWarning(lines, stretch) : undefined;
-  const parent = target === undefined ? tmpdir() : dirname(target);
-  mkdirSync(parent, { recursive: true });
-  // Only its owner may read the temporary directory, because it gets the node's key.
-  const below = makeTemporaryDirectory(parent, "restore");
+  using below = temporaryDirectory(input);
   const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
-    fetchOne(store, survey, nameOfPart(name, index), wanted, join(below, `part-${index}`), {
+    fetchOne(store, survey, nameOfPart(name, index), wanted, join(below.path, `part-${index}`), {
       isEarly,
       hasPeers: index === 0,
       skipsDamage,
     });
-  try {
-    const moments = [await fetchPart(0, false)];
-    const act = (): Promise<T> => action(moments.with(0, { ...moments[0]!, warning }));
-    const hasParts = survey.lines.some(({ node }) => node !== name && node.startsWith(`${name}.`));
-    const parts = hasParts ? knownParts(readDirectory(moments[0]!.directory).kernel.view, name) : [];
-    const count = parts.length;
-    if (count <= 1) return await act();
-    if (wanted !== undefined && "turn" in wanted)
-      throw usage(command, `each part of ${name} counts its own turns: give --at a time, as \`maceken log\` shows it`);
-    const isInDoubt = (dataId ?? namesakeWarning(lines)) !== undefined;
-    for (let index = 1; index < count; index++) {
-      if (!survey.lines.some(({ node }) => node === nameOfPart(name, index))) throw partMissing(name, index);
-      survey = await withOwnPart(store, survey, parts[index]!, isInDoubt);
-    }
-    const fetchFrom = async (first: number, isEarly: boolean): Promise<void> => {
-      for (let index = first; index < count; index++)
-        moments[index] = await fetchPart(index, isEarly).catch((error: unknown) => {
-          throw inPart(index, error);
-        });
-    };
-    await fetchFrom(1, false);
-    // A consistent cut may lie before a part's newest snapshot, so the parts are fetched again from an older one.
-    if (
-      !findCut(
-        name,
-        moments.map(({ directory }) => directory),
-      ).fits
-    )
-      await fetchFrom(0, true);
-    return await act();
-  } finally {
-    withLogErrors(() => removeTree(below));
+  const moments = [await fetchPart(0, false)];
+  const act = (): Promise<T> => action(moments.with(0, { ...moments[0]!, warning }));
+  const hasParts = survey.lines.some(({ node }) => node !== name && node.startsWith(`${name}.`));
+  const parts = hasParts ? knownParts(readDirectory(moments[0]!.directory).kernel.view, name) : [];
+  const count = parts.length;
+  if (count <= 1) return await act();
+  if (wanted !== undefined && "turn" in wanted)
+    throw usage(command, `each part of ${name} counts its own turns: give --at a time, as \`maceken log\` shows it`);
+  const isInDoubt = (dataId ?? namesakeWarning(lines)) !== undefined;
+  for (let index = 1; index < count; index++) {
+    if (!survey.lines.some(({ node }) => node === nameOfPart(name, index))) throw partMissing(name, index);
+    survey = await withOwnPart(store, survey, parts[index]!, isInDoubt);
   }
+  const fetchFrom = async (first: number, isEarly: boolean): Promise<void> => {
+    for (let index = first; index < count; index++)
+      moments[index] = await fetchPart(index, isEarly).catch((error: unknown) => {
+        throw inPart(index, error);
+      });
+  };
+  await fetchFrom(1, false);
+  // A consistent cut may lie before a part's newest snapshot, so the parts are fetched again from an older one.
+  const directories = moments.map(({ directory }) => directory);
+  if (!findCut(name, directories).fits) await fetchFrom(0, true);
+  return await act();
 }
 
 function stretchOf(store: ObjectStore, { stretches, stranded }: ArchiveSurvey, node: string, wanted: Wanted): Stretch {
@@ -228,16 +213,8 @@ async function fetchOne(
     completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
     peers,
     async complete(named) {
-      const progress = new ByteProgress("fetched from the archive");
-      const onFetched = (bytes: number): void => progress.add(bytes);
-      await (skipsDamage ? fetchReadable : fetchFiles)(
-        store,
-        stretch.folder,
-        named,
-        disk,
-        directory,
-        onFetched,
-      ).finally(() => progress.end());
+      using progress = new ByteProgress("fetched from the archive");
+      await (skipsDamage ? fetchReadable : fetchFiles)(store, stretch.folder, named, disk, directory, progress.add);
     },
   };
 }

@@ -2,7 +2,7 @@
  * The step of a backup (backup-copy.ts) that only a log in PostgreSQL needs. Such a log keeps the names of erased properties,
  * so the snapshot of the copy gets *blanks* in their place (driver/backup-names.ts).
  */
-import { MaceKenError } from "../../base/error.ts";
+import { ignoring } from "../../base/error.ts";
 import { withBlanks } from "../../kernel/kernel.ts";
 import { type Disk, pathIn } from "../../log/disk/disk.ts";
 import { snapshotName } from "../../log/disk/file-names.ts";
@@ -10,14 +10,16 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
 import { writeSnapshotFile } from "../../log/writing/lone-snapshot.ts";
 import type { BlanksAnswer } from "../../node/operators/command-row.ts";
-import { callControl } from "../../node/operators/control-socket.ts";
+import { askRunning } from "../command/ask-running.ts";
 
 /**
  * Call it when the log in `from` has been copied, because the node's answer holds only for the turns before it. Returns the
  * bytes that the copy has lost, or undefined if it may still have such names. Errors: those of reading and writing a log.
  */
 export async function removeNames(disk: Disk, from: string, to: string, salt: number): Promise<number | undefined> {
-  const { turn = Infinity, definitions } = await askBlanks(from);
+  // The node may have ended or moved since its log was copied. The backup is valid all the same.
+  const answer = await askRunning(from, { command: "snapshot blanks" }).catch(ignoring());
+  const { turn = Infinity, definitions }: BlanksAnswer = answer ?? {};
   if (definitions?.length === 0) return 0;
   return withLogErrors(() => {
     const snapshot = newestSnapshot(disk, to, salt);
@@ -31,14 +33,4 @@ export async function removeNames(disk: Disk, from: string, to: string, salt: nu
     disk.syncDirectoryNow(to);
     return snapshot.sizeBytes - newestSnapshot(disk, to, salt)!.sizeBytes;
   });
-}
-
-/** The node may have ended or moved since its log was copied. The backup is valid all the same. */
-async function askBlanks(directory: string): Promise<BlanksAnswer> {
-  try {
-    return ((await callControl(directory, { command: "snapshot blanks" })) as BlanksAnswer | undefined) ?? {};
-  } catch (error) {
-    if (error instanceof MaceKenError) return {};
-    throw error;
-  }
 }

@@ -11,7 +11,7 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
-import { lockDirectory, type DirectoryLock, unlessLocked } from "../../log/disk/directory-lock-node.ts";
+import { lockDirectory, unlessLocked } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { removeTree } from "../../log/disk/disk-node.ts";
@@ -19,12 +19,13 @@ import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
-import { callControl, untilReached } from "../../node/operators/control-socket.ts";
+import type { SnapshotProgress } from "../../node/operators/command-row.ts";
 import { waitUntil } from "../../node/process/node-time.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { partDirectory } from "../../node/discovery/parts-directory.ts";
 import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
+import { askRunning, reach } from "../command/ask-running.ts";
 import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
@@ -33,7 +34,7 @@ import { atOneInstant, type CopiedLog, flushSorted, SortedBackup } from "./backu
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
 import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
-import { isOfParts, writePartsFile } from "./parts-files.ts";
+import { isOfParts, writePartsFile, lockAll } from "./parts-files.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 
@@ -97,7 +98,7 @@ export async function backUp(
       copies.map(({ part, ...log }, index) => ({ ...log, lastTurn: part.turn, cutTurn: turns[index]! })),
     );
     if (!sorted.isPinned && mayChange && attempt < maxAttemptsToPin) return undefined;
-    const sortedBytes = sorted.copy();
+    const sortedBytes = await sorted.copy();
     if (whole !== undefined) writePartsFile(disk, partial, whole.name, copies.length);
     const parts = copies.map(({ part }, index) => ({
       ...part,
@@ -134,34 +135,30 @@ async function copyParts(
   skipsDamage: boolean,
 ): Promise<{ readonly copies: readonly LogCopy[]; readonly mayHaveErased: boolean }> {
   let mayHaveErased = false;
-  const locks: (DirectoryLock | undefined)[] = [];
-  try {
-    const copies = await mapParts(node, async (directory, index): Promise<LogCopy> => {
-      const original = openOriginal(command, disk, directory);
-      const lock = await lockDirectory(original.directory).catch(unlessLocked);
-      // A copy from a database is removed as soon as this part is done.
-      if (node.log === undefined) locks.push(lock);
-      else await lock?.release();
-      const to = index === undefined ? partial : partDirectory(partial, index);
-      ensureDirectory(disk, to);
-      const running = lock === undefined;
-      const status = statuses.get(original.directory);
-      const snapshot = snapshots.get(original.directory);
-      const { name, salt } = original.manifest;
-      const canErase = status !== undefined && hasKeys(status);
-      const lost: LostData[] | undefined = skipsDamage ? [] : undefined;
-      const { turn, bytes } = await copyLog(disk, original, to, running, canErase, lost);
-      const removedBytes = snapshot?.searchesNames === true ? await removeNames(disk, original.directory, to, salt) : 0;
-      if (canErase && removedBytes === undefined) mayHaveErased = true;
-      if (!isPurged(disk, to, original.manifest, status)) mayHaveErased = true;
-      const history = hasHistory(disk, original.directory, snapshot);
-      const part = { name, turn, bytes: bytes - (removedBytes ?? 0), running, history };
-      return { part, from: original.directory, to, salt, lost };
-    });
-    return { copies, mayHaveErased };
-  } finally {
-    for (const lock of locks) await lock?.release();
-  }
+  await using locks = new AsyncDisposableStack();
+  const copies = await mapParts(node, async (directory, index): Promise<LogCopy> => {
+    const original = openOriginal(command, disk, directory);
+    const lock = await lockDirectory(original.directory).catch(unlessLocked);
+    // A copy from a database is removed as soon as this part is done.
+    if (node.log === undefined) locks.defer(async () => lock?.release());
+    else await lock?.release();
+    const to = index === undefined ? partial : partDirectory(partial, index);
+    ensureDirectory(disk, to);
+    const running = lock === undefined;
+    const status = statuses.get(original.directory);
+    const snapshot = snapshots.get(original.directory);
+    const { name, salt } = original.manifest;
+    const canErase = status !== undefined && hasKeys(status);
+    const lost: LostData[] | undefined = skipsDamage ? [] : undefined;
+    const { turn, bytes } = await copyLog(disk, original, to, running, canErase, lost);
+    const removedBytes = snapshot?.searchesNames === true ? await removeNames(disk, original.directory, to, salt) : 0;
+    if (canErase && removedBytes === undefined) mayHaveErased = true;
+    if (!isPurged(disk, to, original.manifest, status)) mayHaveErased = true;
+    const history = hasHistory(disk, original.directory, snapshot);
+    const part = { name, turn, bytes: bytes - (removedBytes ?? 0), running, history };
+    return { part, from: original.directory, to, salt, lost };
+  });
+  return { copies, mayHaveErased };
 }
 
 interface Original {
@@ -188,19 +185,8 @@ function assertNew(target: string): void {
 }
 
 /** Returns undefined if no node runs in the directory. */
-async function askStatus(directory: string): Promise<NodeStatus | undefined> {
-  return (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
-}
-
-/** Like `askStatus`, but waits for a node that has just started: it answers requests a moment before it takes commands. */
-async function awaitStatus(directory: string): Promise<NodeStatus | undefined> {
-  // An owner without a process ID is in another container, which cannot be reached from here.
-  const { answer } = await untilReached(
-    directory,
-    () => askStatus(directory),
-    ({ pid }) => pid !== null,
-  );
-  return answer;
+function askStatus(directory: string): Promise<NodeStatus | undefined> {
+  return askRunning(directory, { command: "status" });
 }
 
 const erasureTimeoutMs = 60_000;
@@ -213,7 +199,8 @@ async function awaitErasures(directories: readonly string[]): Promise<readonly s
     const answers = await Promise.all(directories.map(ask));
     return answers.filter((answer) => answer !== undefined);
   };
-  const first = await askAll(awaitStatus);
+  // A node that has just started answers requests a moment before it takes commands.
+  const first = await askAll(async (directory) => (await reach(directory, { command: "status" })).answer);
   if (first.every(({ kinds, erasing }) => kinds === undefined && erasing === undefined)) return [];
   let left = first.flatMap(({ erasing = [] }) => erasing);
   const haveEnded = async (): Promise<boolean> => {
@@ -272,7 +259,7 @@ function isPurged(disk: Disk, copy: string, { salt }: Manifest, status: NodeStat
 }
 
 /** The answers of the running parts, by their directories. */
-type Snapshots = ReadonlyMap<string, SnapshotAnswer | undefined>;
+type Snapshots = ReadonlyMap<string, SnapshotProgress | undefined>;
 
 /** Asks all parts that run on this machine at once. */
 async function takeSnapshots(node: NodeLogs): Promise<Snapshots> {
@@ -294,28 +281,20 @@ async function localDirectories({ log, parts }: NodeLogs): Promise<string[]> {
  * acknowledgements), and it keeps the log that follows short. Without it, the backup is just as valid but larger, and a
  * restore gives up more messages.
  */
-async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefined> {
+async function takeSnapshot(directory: string): Promise<SnapshotProgress | undefined> {
   const request = { command: "snapshot", searchesNames: true } as const;
   for (;;) {
-    const answer = (await callControl(directory, request, snapshotTimeoutMs)) as SnapshotAnswer | undefined;
+    const answer = await askRunning(directory, request, snapshotTimeoutMs);
+    // If the log cannot grow, the snapshot may wait for ever, so the backup does without it.
     if (answer?.done !== false || answer.shortage !== undefined) return answer;
   }
-}
-
-interface SnapshotAnswer {
-  readonly done: boolean;
-  /** Why the log cannot grow. The snapshot may then wait for ever, so the backup does without it. */
-  readonly shortage?: string;
-  readonly keepsHistory: boolean;
-  /** Set if the log keeps unused names of properties, and the node has looked for them. */
-  readonly searchesNames?: true;
 }
 
 /**
  * Whether the node keeps turns that a snapshot has replaced. `answer`: that of the snapshot for this backup, if it took one. The files do not
  * always show it, because a segment becomes history only when it is closed and an archive has read it.
  */
-function hasHistory(disk: Disk, directory: string, answer: SnapshotAnswer | undefined): boolean {
+function hasHistory(disk: Disk, directory: string, answer: SnapshotProgress | undefined): boolean {
   return answer?.keepsHistory === true || withLogErrors(() => listPastFiles(disk, directory)).length > 0;
 }
 
@@ -324,17 +303,13 @@ async function withPartial<T>(disk: Disk, target: string, fill: (partial: string
   const partial = `${target}.partial`;
   ensureDirectory(disk, partial);
   // Fails if another backup to the same place is running.
-  const lock = await lockDirectory(partial);
-  try {
-    const filled = await fill(partial);
-    withLogErrors(() => {
-      disk.rename(partial, target);
-      disk.syncDirectoryNow(dirname(target));
-    });
-    return filled;
-  } finally {
-    await lock.release();
-  }
+  await using _ = await lockAll([partial]);
+  const filled = await fill(partial);
+  withLogErrors(() => {
+    disk.rename(partial, target);
+    disk.syncDirectoryNow(dirname(target));
+  });
+  return filled;
 }
 
 function copyLog(

@@ -11,14 +11,14 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { emptyIfDamaged } from "../../log/reading/copy-directory.ts";
 import { copyLiveEntries } from "../../log/reading/live-entries.ts";
 import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
-import { callControl } from "../../node/operators/control-socket.ts";
-import type { NodeStatus } from "../../node/operators/node-status.ts";
 import type { SortedAnswer } from "../../node/operators/sorted-commands.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
-import { inPart, type NodeLogs } from "../command/each-part.ts";
+import { askRunning } from "../command/ask-running.ts";
+import type { NodeLogs } from "../command/each-part.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { type ListedFiles, listedFilesOf } from "./listed-files.ts";
 import { type LostData, lossOfAnswers, lossOfRange } from "./losses.ts";
 import type { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
+import { inEachPart } from "./map-parts.ts";
 
 /**
  * Has the running parts write their pending tombstones. Until then their states have the names of erased keys, and so would
@@ -26,13 +26,13 @@ import type { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
  */
 export async function flushSorted(disk: Disk, directories: readonly string[]): Promise<boolean> {
   const flush = async (directory: string): Promise<boolean> => {
-    const status = (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
+    const status = await askRunning(directory, { command: "status" });
     if (status === undefined) return true;
     // Any other node has nothing to flush.
     if (status.kinds === undefined && !withLogErrors(() => disk.list(directory)).some(isSortedFile)) return true;
     try {
       for (let job: string | undefined; ;) {
-        const answer = (await callControl(directory, { command: "sorted flush", job })) as SortedAnswer | undefined;
+        const answer: SortedAnswer | undefined = await askRunning(directory, { command: "sorted flush", job });
         // A node with a full disk needs its backup most.
         if (answer?.shortage !== undefined) return false;
         job = answer?.job;
@@ -60,14 +60,11 @@ export async function atOneInstant<T>(
   const { copiesAtOneInstant } = await import("../../database/read-copy.ts");
   const progress = new ByteProgress("fetched from the database");
   const names = parts.map(({ place }) => place);
-  const copies = await copiesAtOneInstant(log, names, (bytes) => progress.set(bytes)).finally(() => progress.end());
+  const copies = await copiesAtOneInstant(log, names, progress.set).finally(progress.clear);
   if (copies === undefined) return action(node);
   try {
-    return await action({
-      ...node,
-      log: undefined,
-      parts: copies.directories.map((place, index) => ({ index, place })),
-    });
+    const copied = copies.directories.map((place, index) => ({ index, place }));
+    return await action({ ...node, log: undefined, parts: copied });
   } finally {
     copies.remove();
   }
@@ -120,22 +117,10 @@ export class SortedBackup {
   }
 
   /** Returns the bytes that each log's copy has gained. Errors: MK_LOG_DAMAGED, and those of a disk. */
-  copy(): number[] {
-    const logs = this.#logs;
-    const totalBytes = logs.flatMap(({ sizes }) => sizes).reduce((sum: number, bytes = 0) => sum + bytes, 0);
-    const progress = new ByteProgress("of sorted files read", totalBytes);
-    const onRead = (bytes: number): void => progress.add(bytes);
-    try {
-      return logs.map((log, index) => {
-        try {
-          return copyListed(this.#disk, log, log.views, onRead);
-        } catch (error) {
-          throw inPart(logs.length === 1 ? undefined : index, error);
-        }
-      });
-    } finally {
-      progress.end();
-    }
+  async copy(): Promise<number[]> {
+    const totalBytes = this.#logs.flatMap(({ sizes }) => sizes).reduce((sum: number, bytes = 0) => sum + bytes, 0);
+    using progress = new ByteProgress("of sorted files read", totalBytes);
+    return await inEachPart(this.#logs, (log) => copyListed(this.#disk, log, log.views, progress.add));
   }
 }
 

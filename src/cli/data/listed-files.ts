@@ -16,7 +16,7 @@ import type { FileReport } from "../../log/reading/verify.ts";
 import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import { readDirectory, requireDirectory } from "../../observe/log/read-directory.ts";
 import { findsExpired } from "../../keys/sleep/expired-entries.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { formatEntries, type LostData, lossOfRange } from "./losses.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
@@ -71,7 +71,7 @@ export function checkListedFiles(disk: PinningDisk, directory: string, files: re
   );
   const problems: MaceKenError[] = [];
   const reports = files.map((id, at): FileReport => {
-    const { entries, damage } = checkSortedFile(disk, directory, id, (bytes) => progress.add(bytes));
+    const { entries, damage } = checkSortedFile(disk, directory, id, progress.add);
     const own = damage.map(withKeyRange);
     problems.push(...own);
     const sizeBytes = sizes[at]!;
@@ -87,7 +87,7 @@ export function checkListedFiles(disk: PinningDisk, directory: string, files: re
       remark: damage[0]?.error.message ?? null,
     };
   });
-  progress.end();
+  progress.clear();
   return { reports, problems };
 }
 

@@ -11,9 +11,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { readManifest, temporaryName, writeManifest } from "../../log/disk/data-directory.ts";
-import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
-import { type Disk, writeWholeFile } from "../../log/disk/disk.ts";
+import { readManifest, writeManifest, replaceFile } from "../../log/disk/data-directory.ts";
+import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { unfinishedName } from "../../log/disk/manifest.ts";
@@ -25,6 +24,7 @@ import { partsAt } from "../command/each-part.ts";
 import { withDirectory } from "../command/log-option.ts";
 import { type LogTarget, withTargets } from "../command/target-directory.ts";
 import { type LogEnd, readLogEnd } from "./log-end.ts";
+import { lockAll } from "./parts-files.ts";
 import type { RestoreSource } from "./restore-report.ts";
 
 export interface MovePlan {
@@ -138,11 +138,7 @@ export function markReplaced(disk: Disk, directory: string, move: MovePlan | und
 function writeMarker(disk: Disk, directory: string, text: string): void {
   if (readMarker(directory) === text) return;
   // A rename replaces an earlier marker, so that the target is never without one.
-  const temporary = join(directory, temporaryName);
-  if (disk.kind(temporary) !== null) disk.unlink(temporary);
-  writeWholeFile(disk, temporary, [Buffer.from(text)]);
-  disk.rename(temporary, join(directory, unfinishedName));
-  disk.syncDirectoryNow(directory);
+  replaceFile(disk, directory, unfinishedName, Buffer.from(text));
 }
 
 export function readMarker(directory: string): string | undefined {
@@ -255,11 +251,6 @@ async function withLockedLogs(
   if (log !== undefined) return withTargets(input, log, places, action);
   const isLocked = (location: string): boolean => sources.some(({ directory }) => isSamePath(directory, location));
   const directories = places.map((location) => resolve(location));
-  const locks: DirectoryLock[] = [];
-  try {
-    for (const directory of directories) if (!isLocked(directory)) locks.push(await lockDirectory(directory));
-    await action(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
-  } finally {
-    for (const lock of locks) await lock.release();
-  }
+  await using _ = await lockAll(directories.filter((directory) => !isLocked(directory)));
+  await action(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
 }

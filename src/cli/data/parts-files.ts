@@ -1,9 +1,10 @@
-/** The files in the directory of a node in parts, for the commands that fill such a directory themselves. */
-import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
-import { partsName } from "../../log/disk/data-directory.ts";
+/** The files and locks in the directory of a node in parts, for the commands that read or fill such a directory themselves. */
+import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import type { Disk } from "../../log/disk/disk.ts";
+import { partsName, replaceFile } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { markFinished } from "../../log/reading/copy-directory.ts";
-import { textOfParts, versionName } from "../../node/discovery/parts-directory.ts";
+import { textOfParts, versionName, readParts, partDirectory } from "../../node/discovery/parts-directory.ts";
 
 /** Whether an entry of such a directory is there because the node has parts. */
 export function isOfParts(entry: string): boolean {
@@ -12,17 +13,24 @@ export function isOfParts(entry: string): boolean {
 
 /** Call this when all parts are complete. The file is durable on return. */
 export function writePartsFile(disk: Disk, directory: string, name: string, count: number): void {
-  const temporary = pathIn(directory, `${partsName}.copy.tmp`);
-  withLogErrors(() => {
-    if (disk.kind(temporary) !== null) disk.unlink(temporary);
-    writeWholeFile(disk, temporary, [Buffer.from(textOfParts({ name, count }))]);
-    disk.rename(temporary, pathIn(directory, partsName));
-    disk.syncDirectoryNow(directory);
-  });
+  const bytes = Buffer.from(textOfParts({ name, count }));
+  withLogErrors(() => replaceFile(disk, directory, partsName, bytes, `${partsName}.copy.tmp`));
 }
 
 /** Turns an unfinished copy whose parts are all complete into the directory of a node in parts. */
 export function finishParts(disk: Disk, directory: string, name: string, count: number): void {
   writePartsFile(disk, directory, name, count);
   withLogErrors(() => markFinished(disk, directory));
+}
+
+/** The directory of each part's log. A node in one piece has its log in the directory itself. */
+export function logDirectories(directory: string, count = readParts(directory)?.count ?? 1): string[] {
+  return count === 1 ? [directory] : Array.from({ length: count }, (_, index) => partDirectory(directory, index));
+}
+
+/** Locks the directories one after the other, until the result is disposed. Errors: MK_DIRECTORY_LOCKED. */
+export async function lockAll(directories: readonly string[]): Promise<AsyncDisposableStack> {
+  await using locks = new AsyncDisposableStack();
+  for (const directory of directories) locks.adopt(await lockDirectory(directory), (lock) => lock.release());
+  return locks.move();
 }

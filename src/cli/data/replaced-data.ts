@@ -8,8 +8,8 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { copyAsItIs, isUnfinished, markUnfinished } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput } from "../command/command.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { finishParts } from "./parts-files.ts";
 import { ignoreInGit } from "../../system/files.ts";
 
@@ -50,8 +50,8 @@ export function keepReplaced(name: string, old: readonly string[], path: string)
   const disk = new NodeDisk();
   const progress = new ByteProgress("of the old data saved");
   const copy = (from: string, to: string): void => {
-    copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() }, (bytes) => progress.add(bytes));
-    progress.end();
+    copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() }, progress.add);
+    progress.clear();
     disk.syncDirectoryNow(dirname(to));
   };
   withLogErrors(() => {

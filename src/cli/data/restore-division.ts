@@ -11,13 +11,13 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
+import { inEachPart } from "./map-parts.ts";
 import { planMove } from "./move.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";
-import { inPart } from "../command/each-part.ts";
 import { assertComplete, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
 import { type RestorePlan, shouldPauseEffects, timeOfBackups } from "./restore-plan.ts";
-import { type RestoreTarget, withTemporaryDirectory } from "./restore-target.ts";
+import { temporaryDirectory, type RestoreTarget } from "./restore-target.ts";
 
 /** `sources`: all old parts, in order and locked. `count`: the number of new parts. A dry run may have no `target`. */
 export async function planDivision(
@@ -30,7 +30,7 @@ export async function planDivision(
   await checkedKeyFiles(sources[0]!.directory, sources[0]!.manifest);
   assertCount(name, sources.length, count);
   const hasData = (await target?.check()) !== undefined;
-  const { turns, lastTurns, fits } = cutOf(name, sources);
+  const { turns, lastTurns, fits } = await cutOf(name, sources);
   const isWhole = fits && turns.every((turn, index) => turn === lastTurns[index]);
   const { move, whyRestored } = count > sources.length ? await planMove(input, sources, { isWhole, hasData }) : {};
   const divider = new LogDivider(
@@ -57,8 +57,10 @@ export async function planDivision(
       ...(whyRestored !== undefined && { whyRestored }),
     },
     move,
-    withLogs: (action) =>
-      withTemporaryDirectory(input, (directory) => action(divider.write(directory, shouldPauseEffects(input, move)))),
+    async withLogs(action) {
+      using below = temporaryDirectory(input);
+      return await action(divider.write(below.path, shouldPauseEffects(input, move)));
+    },
     describeParts: (written) => ({
       parts: keys.map((own, index) => ({
         name: nameOfPart(name, index),
@@ -101,20 +103,12 @@ function assertCount(name: string, before: number, count: number): void {
 }
 
 /** Errors: MK_LOG_DAMAGED. */
-function cutOf(name: string, sources: readonly RestoreSource[]): PartsCut {
-  const check = (action: (source: RestoreSource, index: number) => void): void => {
-    for (const [index, source] of sources.entries())
-      try {
-        action(source, index);
-      } catch (error) {
-        throw sources.length === 1 ? error : inPart(index, error);
-      }
-  };
-  check(({ directory, manifest }) => requireIntactLog(new NodeDisk(), directory, manifest, directory));
-  const cut = findCut(
-    name,
-    sources.map(({ directory }) => directory),
+async function cutOf(name: string, sources: readonly RestoreSource[]): Promise<PartsCut> {
+  await inEachPart(sources, ({ directory, manifest }) =>
+    requireIntactLog(new NodeDisk(), directory, manifest, directory),
   );
-  check(({ manifest }, index) => assertComplete(manifest, cut.lastTurns[index]!));
+  const directories = sources.map(({ directory }) => directory);
+  const cut = findCut(name, directories);
+  await inEachPart(sources, ({ manifest }, index) => assertComplete(manifest, cut.lastTurns[index]!));
   return cut;
 }

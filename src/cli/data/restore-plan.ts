@@ -12,8 +12,8 @@ import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
 import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
-import { inPart } from "../command/each-part.ts";
 import { requireIntactFiles } from "./listed-files.ts";
+import { inEachPart } from "./map-parts.ts";
 import { type MovePlan, planMove } from "./move.ts";
 import { checkedKeyFiles, namedByState } from "./named-files.ts";
 import {
@@ -58,11 +58,8 @@ export async function planCopies(
   target: RestoreTarget | undefined,
 ): Promise<RestorePlan> {
   const count = sources.length;
-  const copies: LogCopy[] = [];
-  for (const [index, source] of sources.entries()) {
-    const reading = readCopy(source, { index, count }, !input.values["retire"] && shouldPauseEffects(input));
-    copies.push(await reading.catch((error: unknown) => Promise.reject(inPart(count > 1 ? index : undefined, error))));
-  }
+  const pausesEffects = !input.values["retire"] && shouldPauseEffects(input);
+  const copies = await inEachPart(sources, (source, index) => readCopy(source, { index, count }, pausesEffects));
   const common = { turns: copies.map(({ turn }) => turn), time: timeOfBackups(sources) };
   if (input.values["retire"] === undefined)
     return { ...common, forPeers: { peers: copies[0]!.peers }, withLogs: (action) => action([copies[0]!.log]) };

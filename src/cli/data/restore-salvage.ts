@@ -8,11 +8,11 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { answersName } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { copyDirectory, copyFile } from "../../log/reading/copy-directory.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
-import { inPart } from "../command/each-part.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { copyListed } from "./backup-sorted.ts";
 import { listedFilesOf } from "./listed-files.ts";
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
+import { inEachPart } from "./map-parts.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { findCut } from "./parts-cut.ts";
 import { assertComplete, type RestoreSource } from "./restore-report.ts";
@@ -26,13 +26,7 @@ export interface Salvaged {
 export async function salvage(sources: readonly RestoreSource[], below: string): Promise<Salvaged> {
   const disk = new NodeDisk();
   const parts = sources.map((source, index) => ({ source, to: join(below, `part-${index}`), lost: [] as LostData[] }));
-  const eachPart = async (action: (part: (typeof parts)[number], index: number) => Promise<void>): Promise<void> => {
-    for (const [index, part] of parts.entries())
-      await action(part, index).catch((error: unknown) =>
-        Promise.reject(inPart(parts.length > 1 ? index : undefined, error)),
-      );
-  };
-  await eachPart(async ({ source: { directory: from, manifest }, to, lost }) => {
+  await inEachPart(parts, async ({ source: { directory: from, manifest }, to, lost }) => {
     const also = await checkedKeyFiles(from, manifest);
     const onLostAnswers = (number: number): number => lost.push(lossOfAnswers(number));
     const options = { from, to, salt: manifest.salt, also, onLostAnswers, manifest: () => manifest };
@@ -42,18 +36,14 @@ export async function salvage(sources: readonly RestoreSource[], below: string):
     sources[0]!.manifest.name,
     parts.map(({ to }) => to),
   );
-  await eachPart(async ({ source: { directory: from, manifest, archived }, to, lost }, index) => {
+  await inEachPart(parts, async ({ source: { directory: from, manifest, archived }, to, lost }, index) => {
     const lastTurn = turns[index]!;
     const listed = listedFilesOf(to, { upTo: lastTurn === lastTurns[index] ? Infinity : lastTurn, alwaysLoads: true });
     await archived?.complete({ answers: listed.answers, sorted: listed.files.map(sortedLabel) });
     for (const name of archived === undefined ? [] : listed.answers.map(answersName))
       if (disk.kind(join(from, name)) !== null) withLogErrors(() => copyFile(disk, join(from, name), join(to, name)));
-    const progress = new ByteProgress("of sorted files read");
-    try {
-      copyListed(disk, { from, to, salt: manifest.salt, lastTurn, lost }, [listed], (bytes) => progress.add(bytes));
-    } finally {
-      progress.end();
-    }
+    using progress = new ByteProgress("of sorted files read");
+    copyListed(disk, { from, to, salt: manifest.salt, lastTurn, lost }, [listed], progress.add);
   });
   const copies = parts.map(({ source: { manifest, archived }, to }) => ({
     directory: to,

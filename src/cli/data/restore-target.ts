@@ -15,7 +15,7 @@ import { dirname, join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
-import { requireUnlocked, type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { requireUnlocked } from "../../log/disk/directory-lock-node.ts";
 import { type Disk, DiskError, pathIn, sizeOfFile } from "../../log/disk/disk.ts";
 import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
 import { isLogFile, listLogFiles, sortedName } from "../../log/disk/file-names.ts";
@@ -34,11 +34,11 @@ import { partDirectory, readParts } from "../../node/discovery/parts-directory.t
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput } from "../command/command.ts";
+import { ByteProgress } from "../command/progress-line.ts";
 import { type LogTarget, type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
 import { type MovePlan, markReplaced, movedAlready } from "./move.ts";
-import { finishParts, isOfParts } from "./parts-files.ts";
+import { finishParts, isOfParts, lockAll, logDirectories } from "./parts-files.ts";
 import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
 import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 
@@ -102,19 +102,12 @@ export interface WrittenLog {
 }
 
 /** The directory is beside the target, where there is room for the state. Only its owner may read it, because it gets the node's key. */
-export async function withTemporaryDirectory<T>(
-  input: CommandInput,
-  action: (directory: string) => Promise<T>,
-): Promise<T> {
+export function temporaryDirectory(input: CommandInput): Disposable & { readonly path: string } {
   const isBeside = input.values["log"] === undefined && input.flags["dry-run"] !== true;
   const parent = isBeside ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
   mkdirSync(parent, { recursive: true });
-  const directory = makeTemporaryDirectory(parent, "restore");
-  try {
-    return await action(directory);
-  } finally {
-    withLogErrors(() => removeTree(directory));
-  }
+  const path = makeTemporaryDirectory(parent, "restore");
+  return { path, [Symbol.dispose]: () => withLogErrors(() => removeTree(path)) };
 }
 
 class DirectoryTarget extends RestoreTarget {
@@ -135,32 +128,29 @@ class DirectoryTarget extends RestoreTarget {
     const involvesParts = hasParts || this.count > 1;
     if (involvesParts) await this.check();
     ensureDirectory(disk, directory);
-    const locks: DirectoryLock[] = [];
-    try {
-      for (const each of this.#lockableDirectories()) locks.push(await lockDirectory(each));
-      const replaced = this.#pathOfReplaced();
-      const old = logDirectories(directory, readParts(directory)?.count ?? 1);
-      await move?.confirm({ disk, directory, store: async () => {} }, replaced === undefined ? [] : old);
-      if (replaced !== undefined) keepReplaced(this.name, old, replaced);
-      ignoreInGit(directory);
-      withLogErrors(() => {
-        markReplaced(disk, directory, move);
-        removeTree(join(directory, partsName));
-        disk.syncDirectoryNow(directory);
-        clearLog(disk, directory);
-      });
-      // A lock is named after an inode. Where it cannot keep its directory open, the next new directory may get that inode.
-      for (const lock of locks.splice(1)) await lock.release();
-      if (involvesParts)
-        for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));
-      const parts: WrittenLog[] = [];
-      for (const [index, to] of logDirectories(directory, this.count).entries())
-        parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));
-      if (this.count > 1) finishParts(disk, directory, this.name, this.count);
-      return { directory, parts, replaced };
-    } finally {
-      for (const lock of locks) await lock.release();
-    }
+    const folders = this.#lockableDirectories().slice(1);
+    await using _ = await lockAll([directory]);
+    await using locksOfParts = await lockAll(folders);
+    const replaced = this.#pathOfReplaced();
+    const old = logDirectories(directory);
+    await move?.confirm({ disk, directory, store: async () => {} }, replaced === undefined ? [] : old);
+    if (replaced !== undefined) keepReplaced(this.name, old, replaced);
+    ignoreInGit(directory);
+    withLogErrors(() => {
+      markReplaced(disk, directory, move);
+      removeTree(join(directory, partsName));
+      disk.syncDirectoryNow(directory);
+      clearLog(disk, directory);
+    });
+    // A lock is named after an inode. Where it cannot keep its directory open, the next new directory may get that inode.
+    await locksOfParts.disposeAsync();
+    if (involvesParts)
+      for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));
+    const parts: WrittenLog[] = [];
+    for (const [index, to] of logDirectories(directory, this.count).entries())
+      parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));
+    if (this.count > 1) finishParts(disk, directory, this.name, this.count);
+    return { directory, parts, replaced };
   }
 
   #entries(): string[] {
@@ -195,11 +185,6 @@ class DirectoryTarget extends RestoreTarget {
       isOwn ? { remedy } : {},
     );
   }
-}
-
-/** A node in one piece has its log in the directory itself. */
-function logDirectories(directory: string, count: number): string[] {
-  return count === 1 ? [directory] : Array.from({ length: count }, (_, index) => partDirectory(directory, index));
 }
 
 function manifestIfReadable(disk: Disk, directory: string): Manifest | null {
@@ -240,6 +225,8 @@ class DatabaseTarget extends RestoreTarget {
     // A node that grows in place keeps its incarnation, so its old logs must not have lost commits.
     const options = { acceptsLoss: move?.isInPlace !== true };
     const replace = async (first: TargetDirectory): Promise<WrittenNode> => {
+      ensureDirectory(first.disk, first.directory);
+      await using _ = await lockAll([first.directory]);
       const replaced = await withTargets(
         this.input,
         this.#log,
@@ -251,16 +238,7 @@ class DatabaseTarget extends RestoreTarget {
       parts[0] = await writeLog(first, logs[0]!);
       return { directory: first.shown, parts, replaced };
     };
-    const withLock = async (first: TargetDirectory): Promise<WrittenNode> => {
-      ensureDirectory(first.disk, first.directory);
-      const lock = await lockDirectory(first.directory);
-      try {
-        return await replace(first);
-      } finally {
-        await lock.release();
-      }
-    };
-    return withTarget(this.#inputFor(0), withLock, options);
+    return withTarget(this.#inputFor(0), replace, options);
   }
 
   /**
@@ -372,7 +350,7 @@ async function writeSortedFiles({ disk, directory: to, store }: LogTarget, log: 
   const files = log.sorted ?? withLogErrors(() => listLogFiles(disk, from).sorted);
   const names = files.map(({ number }) => sortedName(number));
   const totalBytes = withLogErrors(() => names.reduce((sum, name) => sum + sizeOfFile(disk, pathIn(from, name)), 0));
-  const progress = new ByteProgress("written", totalBytes);
+  using progress = new ByteProgress("written", totalBytes);
   let unstoredBytes = 0;
   try {
     markUnfinished(disk, to);
@@ -387,7 +365,5 @@ async function writeSortedFiles({ disk, directory: to, store }: LogTarget, log: 
     return totalBytes;
   } catch (error) {
     throw error instanceof DiskError ? logFailure(error) : error;
-  } finally {
-    progress.end();
   }
 }

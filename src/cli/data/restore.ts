@@ -8,7 +8,6 @@ import { dirname, resolve } from "node:path";
 import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { validatePartCount } from "../../base/part.ts";
-import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
@@ -23,6 +22,7 @@ import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { withEarlyMark } from "./early-mark.ts";
 import { skipDamagedOption } from "./losses.ts";
+import { lockAll } from "./parts-files.ts";
 import { planCopies, shouldPauseEffects } from "./restore-plan.ts";
 import {
   formatOpenCalls,
@@ -31,7 +31,7 @@ import {
   type Restored,
   type RestoreSource,
 } from "./restore-report.ts";
-import { RestoreTarget, withTemporaryDirectory } from "./restore-target.ts";
+import { RestoreTarget, temporaryDirectory } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -147,9 +147,7 @@ async function restoreFrom(input: CommandInput, backup: string, count: number | 
     const sources = (parts?.places ?? [backup]).map((each) => ({ directory: each }));
     return restore(input, sources, count);
   }
-  const isBeside = input.flags["dry-run"] !== true && input.values["log"] === undefined;
-  const beside = isBeside ? resolve(input.arguments["DIR"]!) : undefined;
-  return withArchived(command, input, backup, beside, (moments, skipped) =>
+  return withArchived(command, input, backup, (moments, skipped) =>
     restore(
       input,
       moments.map((archived) => ({ directory: archived.directory, archived })),
@@ -178,27 +176,24 @@ async function renewAll(log: string, pausesEffects: boolean): Promise<string[]> 
   const { findDatabase, nodesOf, OwnedLog } = await import("../../database/owned-log.ts");
   const names = await nodesOf(log);
   // All nodes must have stopped before the first log is changed. A node that starts in the meantime is refused.
+  await using claims = new AsyncDisposableStack();
   const owned = [];
-  try {
-    for (const name of names) {
-      const found = await findDatabase(log, name, 0);
-      owned.push({ found, log: await OwnedLog.open(found, () => {}, true) });
-    }
-    for (const { found, log: each } of owned) {
-      const { directory } = found;
-      const { disk } = each;
-      ensureDirectory(disk, directory);
-      const manifest = readManifest(disk, directory);
-      if (manifest === null || !manifest.born) continue;
-      if (pausesEffects && manifest.backup === undefined)
-        await new StoppedNode(ownedDatabase(found, each)).pauseAllEffects();
-      const renewed = { ...manifest, restoredAs: newIncarnation() };
-      withLogErrors(() => writeManifest(disk, directory, renewed));
-      await each.store();
-      await each.acceptLoss();
-    }
-  } finally {
-    for (const { log: each } of owned) await each.release();
+  for (const name of names) {
+    const found = await findDatabase(log, name, 0);
+    owned.push({ found, log: claims.adopt(await OwnedLog.open(found, () => {}, true), (each) => each.release()) });
+  }
+  for (const { found, log: each } of owned) {
+    const { directory } = found;
+    const { disk } = each;
+    ensureDirectory(disk, directory);
+    const manifest = readManifest(disk, directory);
+    if (manifest === null || !manifest.born) continue;
+    if (pausesEffects && manifest.backup === undefined)
+      await new StoppedNode(ownedDatabase(found, each)).pauseAllEffects();
+    const renewed = { ...manifest, restoredAs: newIncarnation() };
+    withLogErrors(() => writeManifest(disk, directory, renewed));
+    await each.store();
+    await each.acceptLoss();
   }
   return names;
 }
@@ -222,22 +217,14 @@ async function restore(
   for (const flag of ["skip-damaged", "pause-effects"])
     if (input.flags[flag] === true && input.values["retire"] !== undefined && count === sources.length)
       throw usage(command, `--retire moves the data as they are, so it does not go with --${flag}`);
-  const locks: DirectoryLock[] = [];
-  try {
-    // Nobody may write to the source while it is read.
-    for (const each of sources) if (each.manifest.backup === undefined) locks.push(await lockDirectory(each.directory));
-    const resolved = { ...input, arguments: target === undefined ? {} : { DIR: target } };
-    const report = await (input.flags["skip-damaged"] === true ? restoreReadable : restoreLogs)(
-      resolved,
-      sources,
-      count,
-    );
-    const restored: Restored = { ...report, ...(skipped.length > 0 && { skipped }) };
-    if (input.flags["json"] === true) await printJson(restored);
-    else await print(formatRestored(restored, target === undefined ? "DIR" : locationWords(resolved)));
-  } finally {
-    for (const lock of locks) await lock.release();
-  }
+  // Nobody may write to the source while it is read.
+  await using _ = await lockAll(sources.flatMap((each) => (each.manifest.backup === undefined ? each.directory : [])));
+  const resolved = { ...input, arguments: target === undefined ? {} : { DIR: target } };
+  const restoreSources = input.flags["skip-damaged"] === true ? restoreReadable : restoreLogs;
+  const report = await restoreSources(resolved, sources, count);
+  const restored: Restored = { ...report, ...(skipped.length > 0 && { skipped }) };
+  if (input.flags["json"] === true) await printJson(restored);
+  else await print(formatRestored(restored, target === undefined ? "DIR" : locationWords(resolved)));
   return exitCode.ok;
 }
 
@@ -250,12 +237,11 @@ function assertNotAPart(directory: string): void {
   });
 }
 
-function restoreReadable(input: CommandInput, damaged: readonly RestoreSource[], count: number): Promise<Restored> {
-  return withTemporaryDirectory(input, async (directory) => {
-    const { salvage } = await import("./restore-salvage.ts");
-    const { sources, lost } = await salvage(damaged, directory);
-    return { ...(await restoreLogs(input, sources, count)), ...(lost.length > 0 && { lost }) };
-  });
+async function restoreReadable(input: CommandInput, all: readonly RestoreSource[], count: number): Promise<Restored> {
+  using copies = temporaryDirectory(input);
+  const { salvage } = await import("./restore-salvage.ts");
+  const { sources, lost } = await salvage(all, copies.path);
+  return { ...(await restoreLogs(input, sources, count)), ...(lost.length > 0 && { lost }) };
 }
 
 /** Plans the restore and, unless this is a dry run, writes it to DIR. The `sources` are locked. */

@@ -3,7 +3,6 @@
  * rules apply. The file is read twice: once to check all of it (plan.ts), and once to send it (sender.ts).
  */
 import { dirname, join } from "node:path";
-import { performance } from "node:perf_hooks";
 import { TextDecoder } from "@exodus/bytes/encoding.js";
 import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -15,7 +14,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { progressLine } from "../command/progress-line.ts";
+import { ProgressLine } from "../command/progress-line.ts";
 import type { CsvOptions } from "./csv-layout.ts";
 import { csvRecords } from "./csv-records.ts";
 import { csvSource } from "./csv-rows.ts";
@@ -135,7 +134,7 @@ async function run(input: CommandInput): Promise<number> {
   const headers = importHeaders(input.lists["header"]!, url.origin);
   const csvOptions = csvOptionsIn(input, url);
   const keepMs = keepMsIn(values["keep-answers"]);
-  const text = new SourceText(file, encodingIn(values["encoding"]));
+  using text = new SourceText(file, encodingIn(values["encoding"]));
   try {
     const source = isJson(text, values["format"])
       ? jsonSource(text, url.columns)
@@ -152,8 +151,6 @@ async function run(input: CommandInput): Promise<number> {
     return await (flags["dry-run"] === true ? dryRun(input, options) : importRows(input, options, headers));
   } catch (error) {
     throw isFileError(error) ? fileFailure(error) : error;
-  } finally {
-    text.close();
   }
 }
 
@@ -230,19 +227,8 @@ function fileFailure(cause: Error): MaceKenError {
 
 type Options = Omit<ImportOptions, "visit">;
 
-/** Shows a progress bar on stderr. */
-class Bar {
-  readonly #line = progressLine(process.stderr);
-  readonly #beganMs = performance.now();
-
-  show(share: number, text: string): void {
-    const bar = "#".repeat(Math.round(share * barWidth)).padEnd(barWidth, "-");
-    this.#line.show((performance.now() - this.#beganMs) / 1_000, `[${bar}] ${Math.floor(100 * share)} %  ${text}`);
-  }
-
-  clear(): void {
-    this.#line.clear();
-  }
+function barText(share: number, text: string): string {
+  return `[${"#".repeat(Math.round(share * barWidth)).padEnd(barWidth, "-")}] ${Math.floor(100 * share)} %  ${text}`;
 }
 
 interface CheckedFile extends ImportPlan {
@@ -252,34 +238,30 @@ interface CheckedFile extends ImportPlan {
 
 function checkFile(options: Options, visit: (row: SourceRow) => void = () => {}): CheckedFile {
   const { text, url } = options;
-  const bar = new Bar();
+  using bar = new ProgressLine();
   let shownAt = 0;
   let firstPadded: string | undefined;
   let paddedCount = 0;
-  try {
-    const plan = planImport({
-      ...options,
-      visit(row) {
-        visit(row);
-        const padded = url.paddedColumn(row.placeholders);
-        if (padded !== undefined) {
-          firstPadded ??= `{${padded}} in line ${row.line}`;
-          paddedCount++;
-        }
-        if (text.bytesRead === shownAt) return;
-        shownAt = text.bytesRead;
-        bar.show(shownAt / text.bytes, "checking the file");
-      },
-    });
-    const warnings = [...(options.source.warnings?.() ?? [])];
-    if (firstPadded !== undefined)
-      warnings.push(
-        `${firstPadded} begins or ends with a space, which becomes part of the key (${formatRows(paddedCount)} in all)`,
-      );
-    return { ...plan, warnings };
-  } finally {
-    bar.clear();
-  }
+  const plan = planImport({
+    ...options,
+    visit(row) {
+      visit(row);
+      const padded = url.paddedColumn(row.placeholders);
+      if (padded !== undefined) {
+        firstPadded ??= `{${padded}} in line ${row.line}`;
+        paddedCount++;
+      }
+      if (text.bytesRead === shownAt) return;
+      shownAt = text.bytesRead;
+      bar.show(() => barText(shownAt / text.bytes, "checking the file"));
+    },
+  });
+  const warnings = [...(options.source.warnings?.() ?? [])];
+  if (firstPadded !== undefined)
+    warnings.push(
+      `${firstPadded} begins or ends with a space, which becomes part of the key (${formatRows(paddedCount)} in all)`,
+    );
+  return { ...plan, warnings };
 }
 
 function printNote(text: string): Promise<void> {
@@ -377,7 +359,7 @@ async function sendRows(
     await printNote(`the ${formatRows(counts.refused)} that were refused earlier are no longer listed`);
   const concurrency = numbers["concurrency"] ?? 64;
   const timeoutMs = 1_000 * (numbers["timeout"] ?? 30);
-  const bar = new Bar();
+  const bar = new ProgressLine();
   const onRateLimit = (pauseMs: number): void => {
     if (pauseMs < minNotedPauseMs) return;
     bar.clear();
@@ -398,7 +380,8 @@ async function sendRows(
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, interrupt);
   const showProgress = (): void => {
     const settled = Math.max(progress.done, counts.accepted + counts.refused);
-    bar.show(settled / Math.max(1, rows), `${settled} of ${formatRows(rows)}, ${counts.refused} refused`);
+    const counted = `${settled} of ${formatRows(rows)}, ${counts.refused} refused`;
+    bar.show(() => barText(settled / Math.max(1, rows), counted));
   };
   const timer = setInterval(showProgress, 100);
   const failure = await sender.run().then(

@@ -89,7 +89,7 @@ export class SourceText {
     });
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     closeSync(this.#file);
   }
 

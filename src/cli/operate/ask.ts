@@ -5,7 +5,6 @@
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import { callControl, untilReached } from "../../node/operators/control-socket.ts";
 import { sendChecked } from "../../node/operators/release-check.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { answerFromState } from "../../node/operators/control-commands.ts";
@@ -16,6 +15,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireDirectory, readDirectory } from "../../observe/log/read-directory.ts";
 import type { LogLocation, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/operators/directory-owner.ts";
+import { reach } from "../command/ask-running.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
 import { readBesideNode } from "../command/beside-node.ts";
@@ -45,10 +45,10 @@ export async function ask<T>(
   timeoutMs?: number,
 ): Promise<NodeAnswer<T>> {
   const { directory } = requireDirectory(new NodeDisk(), path);
-  const { answer, holder } = await reach(directory, request, timeoutMs).catch(async (error: unknown) => {
+  const { answer, owner: holder } = await reach(directory, request, timeoutMs).catch(async (error: unknown) => {
     if (!hasEnded(error)) throw error;
     // The node has just ended, so read its state from disk.
-    return { answer: undefined, holder: await lockOwner(directory) };
+    return { answer: undefined, owner: await lockOwner(directory) };
   });
   if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
   if (app !== undefined) await loadApp(app);
@@ -110,7 +110,7 @@ export async function operate<T>(path: string, action: (order: SendOrder) => Pro
     const untilMs = performance.now() + restartTimeoutMs;
     while (stopped === undefined) {
       if (remote !== undefined) return remote(request);
-      const { answer, holder } = await reach(directory, request).catch((error: unknown) => {
+      const { answer, owner: holder } = await reach(directory, request).catch((error: unknown) => {
         throw asUnknown(error, request);
       });
       if (answer !== undefined) return answer;
@@ -200,21 +200,6 @@ function unreachableError(holder: LockOwner, path: string, directory: string): M
         "Try again after a moment; the node's notes say if it has no control socket. If the node runs in a container, run the command there; if it is a systemd service with PrivateTmp, run the command as its user or as root.",
     },
   );
-}
-
-/** The answer of the node, or the process that uses the directory and cannot be asked, or neither. */
-async function reach(
-  directory: string,
-  request: ControlRequest,
-  timeoutMs?: number,
-): Promise<{ readonly answer: unknown; readonly holder: LockOwner | undefined }> {
-  // An owner without a process ID is in another container, which cannot be reached from here.
-  const { answer, owner } = await untilReached(
-    directory,
-    () => callControl(directory, request, timeoutMs),
-    ({ pid }) => pid !== null,
-  );
-  return { answer, holder: owner };
 }
 
 function hasEnded(error: unknown): boolean {

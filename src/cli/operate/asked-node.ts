@@ -23,8 +23,8 @@ import { exitCode } from "../command/exit-codes.ts";
 import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson, printWarning } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
+import { CountProgress } from "../command/progress-line.ts";
 import { ask, type LoadedState, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
-import { CountProgress } from "./long-output.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 
 /** A part, or all of a node in one piece. */
@@ -117,21 +117,19 @@ export class AskedNode {
     visit: (entry: InPart<Entry>) => void,
     options: ListOptions = {},
   ): Promise<object[]> {
-    const progress = new CountProgress("sleeping keys read");
+    using progress = new CountProgress("sleeping keys read");
     const totals = new Map<AskedPart, number>();
     let count = 0;
     return await this.each((part) => {
       const onPage = (sleepers: SleeperCursor): void => {
         count += sleepers.count;
         totals.set(part, sleepers.total);
-        progress.show(
-          count,
-          [...totals.values()].reduce((sum, total) => sum + total),
-        );
+        const total = totals.values().reduce((sum, each) => sum + each);
+        progress.set(count, total);
       };
       const onEntry = (entry: Entry): void => visit(part.index === undefined ? entry : { ...entry, part: part.index });
       return listPart(part, command, options, onEntry, onPage);
-    }).finally(() => progress.end());
+    });
   }
 
   /**

@@ -8,11 +8,11 @@ import { formatNames } from "../../observe/format/format-names.ts";
 import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
-import { print, printReport, printWarning } from "../command/output.ts";
+import { print, printReport, printWarning, countText } from "../command/output.ts";
 import { numberIn, usage } from "../command/parse.ts";
+import { CountProgress } from "../command/progress-line.ts";
 import { runningField, type SendOrder } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, type Numbered } from "./asked-node.ts";
-import { CountProgress } from "./long-output.ts";
 
 export const filterOptions: Readonly<Record<"service" | "method" | "dry-run", OptionSpec>> = {
   service: {
@@ -45,10 +45,6 @@ function serviceOf({ values: { service }, arguments: { ACTION: action } }: Comma
   if (!lacksParameter || action === "ls") return service;
   printWarning(`--service ${visibleLine(service)} lacks a key; for all keys of that kind, leave out the last slash`);
   return JSON.stringify(service);
-}
-
-export function countText(count: number, noun: string): string {
-  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** It goes to stderr, so that stdout has the same list as after `ls`. */
@@ -112,11 +108,11 @@ export async function cancelAll<Id extends EntryId>(
         else if (ids.length > 1) queue.push({ target, ids: ids.slice(1) });
         else ended.push(target);
       }
-      progress.show(cancelled.length + ended.length, targets.length);
+      progress.set(cancelled.length + ended.length, targets.length);
     }
   };
   const parts = node.parts.filter(({ index }) => targets.some(({ part }) => part === index));
-  const { running } = await node.operate(cancelInPart, parts).finally(() => progress.end());
+  const { running } = await node.operate(cancelInPart, parts).finally(progress.clear);
   // A stopped part that has failed has written nothing.
   return {
     cancelled: node.inAnswered(cancelled),

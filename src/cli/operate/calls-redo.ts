@@ -6,10 +6,10 @@ import type { EntryId } from "../../node/operators/listing.ts";
 import type { RedoChoice, RedoReport } from "../../node/operators/redo-command.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { formatRedoneStep } from "../../observe/format/phrase.ts";
-import { print, printReport } from "../command/output.ts";
+import { print, printReport, countText } from "../command/output.ts";
 import type { SendOrder } from "./ask.ts";
 import type { AskedNode } from "./asked-node.ts";
-import { cancelAll, type CancelTarget, countText, endedText, idsOfCall, idsText, noteDryRun } from "./by-filter.ts";
+import { cancelAll, type CancelTarget, endedText, idsOfCall, idsText, noteDryRun } from "./by-filter.ts";
 
 /** Returns the calls that had ended or gone on. Errors: MK_USAGE if a call was refused, after the others were redone. */
 export async function runRedo(

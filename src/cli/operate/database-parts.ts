@@ -2,7 +2,7 @@
  * Reaches the parts of a node whose logs are in a database. A part that runs on this machine is asked directly, and forwards commands to
  * the parts on other machines. A part that cannot be reached in either way is treated like a node that does not run.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, ignoring } from "../../base/error.ts";
 import { ownersOfLogs } from "../../database/read-copy.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
@@ -19,31 +19,26 @@ export async function partsWithLog(
 ): Promise<AskedPart[]> {
   const owners = await ownersOfLogs(log, names);
   const local = [...owners.values()].flatMap(({ directory }) => directory ?? []);
+  const needs = { skipsSorted, fetchesOnDemand };
   let relay: Promise<string | undefined> | undefined;
   return names.map((name, index): AskedPart => {
     const owner = owners.get(name);
     const isElsewhere = owner !== undefined && !owner.hasStopped && owner.directory === undefined;
+    const unsent = ignoring("MK_NODE_NOT_RUNNING", "MK_HELD_BACK");
     /** Returns undefined if the request was not sent. */
     const forward = async (request: ControlRequest): Promise<unknown> => {
       const through = isElsewhere ? await (relay ??= firstToAnswer(local)) : undefined;
       if (through === undefined) return undefined;
       const send = (asked: object): Promise<unknown> =>
-        callControl(through, { command: "of part", part: index, request: asked }).catch((error: unknown) => {
-          if (!hasCode(error, "MK_NODE_NOT_RUNNING") && !hasCode(error, "MK_HELD_BACK")) throw error;
-        });
+        callControl(through, { command: "of part", part: index, request: asked }).catch(unsent);
       return sendChecked(name, request, send);
     };
     return {
       index,
       async ask<T>(request: ControlRequest, app?: string, timeoutMs?: number): Promise<NodeAnswer<T>> {
-        const answer = await forward(request).catch((error: unknown) => {
-          if (!hasCode(error, "MK_NODE_SILENT")) throw error;
-        });
+        const answer = await forward(request).catch(ignoring("MK_NODE_SILENT"));
         if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
-        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs), {
-          skipsSorted,
-          fetchesOnDemand,
-        });
+        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs), needs);
       },
       async operate<T>(action: (order: SendOrder) => Promise<T>): Promise<Done<T>> {
         if ((await forward({ command: "status" })) === undefined)
@@ -69,8 +64,4 @@ function firstToAnswer(directories: readonly string[]): Promise<string | undefin
     (await callControl(directory, { command: "status" })) === undefined ? Promise.reject() : directory,
   );
   return Promise.any(tries).catch(() => undefined);
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof MaceKenError && error.code === code;
 }

@@ -16,13 +16,13 @@ import { formatErrorText, formatNames } from "../../observe/format/format-names.
 import { letterText } from "../../observe/format/phrase.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { typedSegments } from "../../observe/format/typed-keys.ts";
+import { CountProgress } from "../command/progress-line.ts";
 import { type SendOrder, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, type Numbered, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printReport, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { endedText, filterOf, filterOptions, noteDryRun } from "./by-filter.ts";
-import { CountProgress } from "./long-output.ts";
 
 export const command: CommandSpec = {
   name: "dead",
@@ -127,7 +127,7 @@ async function act(
   let ended = 0;
   const actInPart = async (order: SendOrder, part: AskedPart): Promise<DeadAnswer> => {
     const progress = new CountProgress(`dead letters done${part.index === undefined ? "" : ` in part ${part.index}`}`);
-    const { total, ...sum } = await operateOn(order, request, ids.of(part), progress).finally(() => progress.end());
+    const { total, ...sum } = await operateOn(order, request, ids.of(part), progress).finally(progress.clear);
     for (const id of sum.missing ?? [])
       missing.add(idText(part.index === undefined ? { id } : { id, part: part.index }));
     ended += Math.max(0, total - sum.done - sum.cannotRun);
@@ -238,7 +238,7 @@ async function operateOn(
       told: sum.told! + told,
       missing: [...(sum.missing ?? []), ...missing],
     };
-    progress.show(sum.done + cannotRun, total);
+    progress.set(sum.done + cannotRun, total);
   };
   if (ids.length === 0) await send({});
   for (let i = 0; i < ids.length; i += idsAtOnce) await send({ ids: ids.slice(i, i + idsAtOnce) });

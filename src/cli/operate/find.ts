@@ -17,7 +17,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { dashboardsFileOf, missingAddress, nodesOption, readDashboards } from "../command/dashboards-file.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printReport } from "../command/output.ts";
-import { CountProgress } from "./long-output.ts";
+import { CountProgress } from "../command/progress-line.ts";
 import { merged } from "../../observe/state/merged.ts";
 
 export const command: CommandSpec = {
@@ -88,10 +88,10 @@ async function findAtAll(dashboards: readonly NodeDashboard[], word: string, tim
       if (!hasProgressed) return result;
       searches.set(dashboard, sleepers);
       const { searched, total } = merged([...searches.values()]);
-      progress.show(searched, total);
+      progress.set(searched, total);
     }
   };
-  return Promise.all(dashboards.map(findAtOne)).finally(() => progress.end());
+  return Promise.all(dashboards.map(findAtOne)).finally(progress.clear);
 }
 
 const maxNames = 20;

@@ -29,6 +29,7 @@ import { readBesideNode } from "../command/beside-node.ts";
 import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
 import { Kinds } from "../../service/kinds.ts";
 import { pathMatcher, pathRemedy, trySelectKeys } from "../../observe/state/typed-paths.ts";
+import { batchesOf } from "./long-output.ts";
 
 export const command: CommandSpec = {
   name: "log",
@@ -68,8 +69,6 @@ export const command: CommandSpec = {
   run: (input) => withNode(input, (node) => run(input, node), { skipsSorted: true }),
 };
 
-/** A log may be long, so lines are printed while it is read, this many at a time. */
-const linesAtOnce = 500;
 /** A frozen log keeps two segments in memory, so further parts are frozen only when they have lost a race. */
 const maxFrozenParts = 8;
 
@@ -204,15 +203,9 @@ function replacedText({ snapshotTurn }: TurnsRead): string {
   return `turns up to ${snapshotTurn} were replaced by a snapshot\n`;
 }
 
+/** A log may be long, so lines are printed while it is read. */
 async function printAll(lines: Iterable<string>): Promise<void> {
-  let page: string[] = [];
-  for (const line of lines) {
-    page.push(visibleLine(line));
-    if (page.length < linesAtOnce) continue;
-    await print(`${page.join("\n")}\n`);
-    page = [];
-  }
-  if (page.length > 0) await print(`${page.join("\n")}\n`);
+  for (const batch of batchesOf(lines)) await print(`${batch.map(visibleLine).join("\n")}\n`);
 }
 
 /** The stored name of the service that the operator has typed; undefined if the turns so far have not had it. */

@@ -1,11 +1,12 @@
 /** What `maceken status` prints below the totals of a node in parts: a line for each part and, with --log, for each machine, and the troubles between the parts. */
 import { hostname } from "node:os";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, ignoring } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import type { LogOwner } from "../../database/read-copy.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
+import type { Attention } from "../../node/operators/dashboard-data.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import {
   causeTexts,
@@ -73,7 +74,7 @@ export async function describeParts(
       running,
       ...(other === undefined ? {} : { holder: other }),
       ...(running || other !== undefined ? { host: owner?.host ?? hostname() } : {}),
-      ...(followers === undefined ? {} : { standbys: followers.map(({ host }) => host) }),
+      ...(followers && { standbys: followers.map(({ host }) => host) }),
       ...(answer ?? { problem: node.failures.get(part)!.message }),
       ...(views[part] === undefined || (!running && other === undefined) ? {} : { missingParts: views[part] }),
     };
@@ -105,12 +106,8 @@ export function retryUntilReported(): NonNullable<ReadOptions["send"]> {
  * The parts that do not answer this part, as it reports them; undefined if it cannot be asked or does not report that.
  */
 async function missedBy(part: AskedPart): Promise<readonly MissingPart[] | undefined> {
-  try {
-    return (await part.ask<NodeStatus>(statusRequest, undefined, tryTimeoutMs)).answer.missingParts;
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return undefined;
-  }
+  const status = await part.ask<NodeStatus>(statusRequest, undefined, tryTimeoutMs).catch(ignoring());
+  return status?.answer.missingParts;
 }
 
 /**
@@ -140,10 +137,8 @@ async function livingOwners(
   names: readonly string[],
   unasked: readonly number[],
 ): Promise<(LogOwner | undefined)[]> {
-  const [{ ownersOfLogs }, { leaseMs }] = await Promise.all([
-    import("../../database/read-copy.ts"),
-    import("../../database/claim.ts"),
-  ]);
+  const { ownersOfLogs } = await import("../../database/read-copy.ts");
+  const { leaseMs } = await import("../../database/claim.ts");
   const readOwners = async (): Promise<(LogOwner | undefined)[]> => {
     const owners = await ownersOfLogs(log, names);
     return names.map((name) => (owners.get(name)?.hasStopped === false ? owners.get(name) : undefined));
@@ -195,11 +190,7 @@ export function partsText(status: PartsStatus): string {
   return `\n${table(hasStandbys ? [...head, "STANDBY"] : head, partRows)}${machines.length === 0 ? "" : `\n${table(machineHead, machineRows)}`}${attentionText(status)}`;
 }
 
-interface Notice {
-  readonly what: string;
-  readonly why: string;
-  readonly remedy: string;
-}
+type Notice = Required<Pick<Attention, "what" | "why" | "remedy">>;
 
 function attentionOf({ parts, totals, missingParts }: PartsStatus): Notice[] {
   const notices = missingParts.map(
@@ -216,11 +207,8 @@ function attentionOf({ parts, totals, missingParts }: PartsStatus): Notice[] {
 
 /** For the line `needs attention`; undefined if nothing does. The end of the output has the details. */
 export function attentionSummary(status: PartsStatus): string | undefined {
-  return (
-    attentionOf(status)
-      .map(({ what }) => what)
-      .join("; ") || undefined
-  );
+  const titles = attentionOf(status).map(({ what }) => what);
+  return titles.join("; ") || undefined;
 }
 
 function attentionText(status: PartsStatus): string {

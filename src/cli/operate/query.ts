@@ -4,6 +4,7 @@
  */
 import { printView } from "../../observe/format/print-view.ts";
 import { plainOf } from "../../observe/format/plain-value.ts";
+import { CountProgress } from "../command/progress-line.ts";
 import { csvCell, itemsOf, rowOfItem, rowsOf, shortCell } from "./query-rows.ts";
 import { viewOf } from "../../observe/format/view.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -17,7 +18,7 @@ import { parseMoment } from "../command/moment-option.ts";
 import { atOption, statesOf, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { batchesOf, CountProgress, printJsonItems } from "./long-output.ts";
+import { batchesOf, printJsonItems } from "./long-output.ts";
 import { kindsOfParts, servicesOfParts } from "./query-services.ts";
 import { Spool } from "./spool.ts";
 import { evaluate, evaluateItems, warnOfConvertedStandIns } from "./query-expression.ts";
@@ -73,7 +74,7 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   warnOfOutdated(states.reduce((sum, { keys }) => sum + keys.asleep.countOutdated(), 0));
   const progress = new CountProgress("sleeping keys read");
   const onProgress = (count: number, total: number): void =>
-    count < total ? progress.show(count, total) : progress.end();
+    count < total ? progress.set(count, total) : progress.clear();
   if (values["app"] === undefined) warnOfConvertedStandIns();
   const result = evaluate(given["EXPRESSION"]!, servicesOfParts(states, onProgress), kindsOfParts(states, onProgress));
   const found = itemsOf(result);

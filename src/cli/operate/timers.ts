@@ -5,21 +5,13 @@ import { compareTexts } from "../../base/first-items.ts";
 import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printWarning, TableLayout } from "../command/output.ts";
+import { print, printWarning, TableLayout, countText } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
 import { timersOfCallsText } from "../../observe/format/phrase.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import { usage } from "../command/parse.ts";
-import {
-  cancelAll,
-  type CancelTarget,
-  countText,
-  filterOf,
-  filterOptions,
-  noteDryRun,
-  printCancelled,
-} from "./by-filter.ts";
+import { cancelAll, type CancelTarget, filterOf, filterOptions, noteDryRun, printCancelled } from "./by-filter.ts";
 
 export const command: CommandSpec = {
   name: "timers",

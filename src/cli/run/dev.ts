@@ -83,10 +83,9 @@ async function run(input: CommandInput): Promise<number> {
   const running = new Map<string, PageNode>();
   const page = await startPage(input.values["page"], input.numbers["page-port"] ?? defaultPagePort, running);
   for (;;) {
-    let portTaken: (why: string) => void;
-    const taken = new Promise<string>((resolve) => (portTaken = resolve));
-    const processes = await startAll(nodes, first, { running, pageUrl: page?.url }, () => portTaken("ports"));
-    const why = await Promise.race([stopping, taken]);
+    const taken = Promise.withResolvers<void>();
+    const processes = await startAll(nodes, first, { running, pageUrl: page?.url }, taken.resolve);
+    const why = await Promise.race([stopping, taken.promise]);
     await Promise.all(processes.map((each) => each.close()));
     if (why === "stop") break;
   }
@@ -154,19 +153,8 @@ async function startAll(
     const peers = nodes.flatMap((peer, j) =>
       j === i ? [] : ["--peer", `${peer.name}=127.0.0.1:${listen[j]}#${keys[j]!.key}`],
     );
-    const args = [
-      file,
-      "--name",
-      name,
-      "--data",
-      data,
-      "--http",
-      `127.0.0.1:${http[i]}`,
-      "--admin",
-      admin[i]!,
-      ...peers,
-    ];
-    if (nodes.length > 1) args.push("--listen", `127.0.0.1:${listen[i]}`);
+    const args = [file, "--name", name, "--data", data, "--http", `127.0.0.1:${http[i]}`, "--admin", admin[i]!];
+    if (nodes.length > 1) args.push(...peers, "--listen", `127.0.0.1:${listen[i]}`);
     if (parts !== undefined) args.push("--parts", String(parts.count));
     const how = JSON.stringify({ dashboards, onlyIfKeyed: parts?.isOptional });
     const mark = coloured(`${name.padEnd(width)} | `, i);

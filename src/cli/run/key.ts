@@ -4,8 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
-import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { ignoring } from "../../base/error.ts";
 import { ensureDirectory, readManifest, refuseForeignFiles } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { claimParts, requireOwnFolder, partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
@@ -16,6 +15,7 @@ import { logOption } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
 import { withTarget } from "../command/target-directory.ts";
 import { ignoreInGit } from "../../system/files.ts";
+import { lockAll } from "../data/parts-files.ts";
 
 export const command: CommandSpec = {
   name: "key",
@@ -50,15 +50,10 @@ async function run(input: CommandInput): Promise<number> {
 async function keyInLog({ values: { log }, arguments: { DIR: node } }: CommandInput): Promise<string | undefined> {
   if (log === undefined) return undefined;
   const { readCopy } = await import("../../database/read-copy.ts");
-  try {
-    const { directory, remove } = await readCopy(log, node!, { skipsSorted: true });
-    const key = keyInManifest(new NodeDisk(), directory);
-    remove();
-    return key === "" ? undefined : key;
-  } catch (error) {
-    if (error instanceof MaceKenError && error.code === "MK_FILE_NOT_FOUND") return undefined;
-    throw error;
-  }
+  const copy = await readCopy(log, node!, { skipsSorted: true }).catch(ignoring("MK_FILE_NOT_FOUND"));
+  const key = copy && keyInManifest(new NodeDisk(), copy.directory);
+  copy?.remove();
+  return key || undefined;
 }
 
 /**
@@ -78,15 +73,11 @@ export async function nodeKey(path: string): Promise<{ readonly key: string; rea
   ensureDirectory(disk, directory);
   const known = keyInManifest(disk, directory);
   if (known !== "") return { key: known, isNew: false };
-  const lock = await lockDirectory(directory);
-  try {
-    if (readManifest(disk, directory) === null) refuseForeignFiles(disk, { path: directory, alsoOurs: [identityName] });
-    ignoreInGit(given);
-    const isNew = !existsSync(join(directory, identityName));
-    return { key: (await openIdentity(directory, undefined)).fingerprint, isNew };
-  } finally {
-    await lock.release();
-  }
+  await using _ = await lockAll([directory]);
+  if (readManifest(disk, directory) === null) refuseForeignFiles(disk, { path: directory, alsoOurs: [identityName] });
+  ignoreInGit(given);
+  const isNew = !existsSync(join(directory, identityName));
+  return { key: (await openIdentity(directory, undefined)).fingerprint, isNew };
 }
 
 /** Empty if the node has not started yet. */

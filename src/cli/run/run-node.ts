@@ -59,8 +59,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   (await import("../../node/watching/watchdog.ts")).ownProcess(json);
   const app = await loadApp(file, { keptSources: caller.keptSources });
   caller.onLoaded?.(app);
-  let end!: (code: number) => void;
-  const ended = new Promise<number>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<number>();
   const ending = new AbortController();
   const starting = startOnce<object>({
     ...options,

@@ -14,7 +14,7 @@ import { maySleep } from "../../keys/view/key-view.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import type { TurnOrTime } from "../command/moment-option.ts";
 import { statesOf } from "../command/node-states.ts";
-import { CountProgress } from "../operate/long-output.ts";
+import { CountProgress } from "../command/progress-line.ts";
 import { SpooledTable, UniqueNames } from "./table.ts";
 
 export interface TableRequest {
@@ -46,20 +46,17 @@ export async function readTables(node: NodeLogs, request: TableRequest): Promise
   setFlagsFromString("--heap-growing-percent=50");
   const reader = new TableReader(request);
   const parts = request.owner === undefined ? node.parts : partsOfOwner(node, request.owner);
+  using _ = reader.progress;
   let read = 0;
-  try {
-    for await (const { kernel, sorted } of statesOf({ ...node, parts }, request.at)) {
-      try {
-        reader.readPart(kernel.view);
-      } catch (error) {
-        throw inPart(parts[read]!.index, error);
-      } finally {
-        sorted.close();
-      }
-      read++;
+  for await (const { kernel, sorted } of statesOf({ ...node, parts }, request.at)) {
+    try {
+      reader.readPart(kernel.view);
+    } catch (error) {
+      throw inPart(parts[read]!.index, error);
+    } finally {
+      sorted.close();
     }
-  } finally {
-    reader.progress.end();
+    read++;
   }
   const tables = [...reader.filled];
   if (request.owner !== undefined && tables.every(({ rowCount }) => rowCount === 0))
@@ -136,7 +133,7 @@ class TableReader {
       if (storedVersion !== state.version) this.outdatedCount++;
       this.#sleepersRead++;
       if (this.#sleepersRead % keysPerProgress === 0)
-        this.progress.show(this.#sleepersRead, Math.max(this.#sleepersRead, this.#sleeperCount));
+        this.progress.set(this.#sleepersRead, Math.max(this.#sleepersRead, this.#sleeperCount));
     }
   }
 

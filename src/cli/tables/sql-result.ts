@@ -1,7 +1,7 @@
 /** Prints the result of a statement as a table, as CSV or as JSON. A value is written as `maceken export` writes it. */
 import type * as DuckDb from "@duckdb/node-api";
 import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
-import { print, TableLayout } from "../command/output.ts";
+import { print, TableLayout, countText } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "../operate/long-output.ts";
 import { shortCell } from "../operate/query-rows.ts";
 import { Spool } from "../operate/spool.ts";
@@ -98,14 +98,10 @@ export async function printAsTable({ names, rows }: SqlResult): Promise<void> {
   }
   await print(layout.line(names));
   for (const batch of batchesOf(spool.drain())) await print(batch.map((row) => layout.line(row)).join(""));
-  await print(`${formatRows(spool.count)}\n`);
+  await print(`${countText(spool.count, "row")}\n`);
 }
 
 /** Prints the plans of an EXPLAIN, which are drawings of several lines. */
 export function printAsPlan({ rows }: SqlResult): Promise<void> {
   return print(Array.from(rows, (row) => `${textOf(row.at(-1)!)}\n`).join(""));
-}
-
-export function formatRows(count: number): string {
-  return `${count.toLocaleString("en")} ${count === 1 ? "row" : "rows"}`;
 }

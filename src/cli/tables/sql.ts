@@ -9,14 +9,14 @@ import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, warnOfOutdated } from "../command/node-states.ts";
-import { print, printJson, table } from "../command/output.ts";
+import { print, printJson, table, countText } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { withAssumedColumns } from "./assumed-columns.ts";
 import { columnNotes } from "./column-notes.ts";
 import { type DuckDbApi, MemoryDatabase, quoteName, storedType } from "./duckdb.ts";
 import { type NodeTables, readTables, type TableRequest } from "./read-tables.ts";
 import { createRefParams } from "./ref-params.ts";
-import { formatRows, printAsCsv, printAsJson, printAsPlan, printAsTable, resultOf } from "./sql-result.ts";
+import { printAsCsv, printAsJson, printAsPlan, printAsTable, resultOf } from "./sql-result.ts";
 import { columnsIn, tablesIn, treeOf } from "./statement-needs.ts";
 import type { Column, SpooledTable } from "./table.ts";
 
@@ -183,7 +183,7 @@ function printTables(tables: readonly SpooledTable[], { flags }: CommandInput): 
     return printCsv([["table", "column", "type"], ...rows].map((row) => csvLine(row, csvStyles.text)).join(""));
   }
   const texts = listed.map(({ name, path, rows, columns }) => {
-    const head = `${name}${path === null ? "" : ` (${path})`}: ${formatRows(rows)}`;
+    const head = `${name}${path === null ? "" : ` (${path})`}: ${countText(rows, "row")}`;
     const lines = table(
       ["  COLUMN", "TYPE"],
       columns.map((column) => [`  ${column.name}`, column.type]),

@@ -1,5 +1,6 @@
 /** The lines of a dry run about duplicates in unique lists, and about those who would wait for a rebuild. */
 import type { ListDuplicates, ListWait, ComparisonWait } from "../../lists/group-census.ts";
+import { countText } from "../command/output.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 const maxGroupLength = 100;
@@ -16,7 +17,7 @@ const readersByCause: Readonly<Record<RebuildWait["cause"], string>> = {
 
 export function duplicateRows({ list, keys, examples }: ListDuplicates): string[] {
   return [
-    `! ${list} is unique, but has duplicates: ${formatKeys(keys)} too many`,
+    `! ${list} is unique, but has duplicates: ${countText(keys, "key")} too many`,
     ...examples.map((example) => `  ${example.keys.join(" and ")} are in the group ${formatGroup(example.group)}`),
   ];
 }
@@ -58,12 +59,13 @@ export function listWaitRows(trial: UpgradeTrial): string[] {
 
 function formatWait({ cause, includesWriters, keysOfOwner, staysOpen }: RebuildWait, keys: number): string {
   const who = `${staysOpen ? inWritingTurns : ""}${readersByCause[cause]}${includesWriters ? ", and writers that enter a group," : ""}`;
-  if (keysOfOwner === undefined) return `${who} wait for the rebuild of ${formatKeys(keys)}`;
-  return `${who} wait for the rebuild of their owner, which has up to ${formatKeys(keysOfOwner)}`;
+  if (keysOfOwner === undefined) return `${who} wait for the rebuild of ${countText(keys, "key")}`;
+  return `${who} wait for the rebuild of their owner, which has up to ${countText(keysOfOwner, "key")}`;
 }
 
 function formatComparisonWait({ cause, keysOfOwner, staysOpen }: ComparisonWait): string {
-  const keys = keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${formatKeys(keysOfOwner)}`;
+  const keys =
+    keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${countText(keysOfOwner, "key")}`;
   if (cause === "groups")
     return `${staysOpen ? inWritingTurns : ""}its readers may have to wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
   return `turns that may write wait for the comparison of ${keys}`;
@@ -77,8 +79,4 @@ function formatEstimate(seconds: number): string {
 function formatGroup(group: readonly unknown[]): string {
   const text = JSON.stringify(group);
   return text.length > maxGroupLength ? `${text.slice(0, maxGroupLength)}…` : text;
-}
-
-function formatKeys(count: number): string {
-  return count === 1 ? "1 key" : `${count.toLocaleString("en")} keys`;
 }

@@ -5,13 +5,8 @@ import { maxNamedFailures } from "./try-sleepers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 import { maxExamples } from "./upgrade-changes.ts";
 
-/** The node would start only if every part would. */
-export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
-  return parts.length === 1 ? parts[0]! : mergeTrialFindings([parts[0]!, ...parts.slice(1)]);
-}
-
 /** Adds up what was found in several parts, or in the heap and in the sleeping keys of one. */
-export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<UpgradeTrial>[]]): UpgradeTrial {
+export function mergeTrials(...findings: readonly [UpgradeTrial, ...Partial<UpgradeTrial>[]]): UpgradeTrial {
   const first = <E>(lists: (readonly E[])[]): E[] => lists.flat().slice(0, maxExamples);
   const rules: MergeRules<UpgradeTrial> = {
     fromVersion: minOf,

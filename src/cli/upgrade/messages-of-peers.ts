@@ -31,9 +31,7 @@ export class MessagesOfPeers implements LogWatch {
   turn({ consumed, label }: RecordHead): void {
     const name = consumed === undefined ? undefined : /^(?:set aside )?(\S+\.\S+)$/.exec(label ?? "")?.[1];
     if (name === undefined) return;
-    const channels = this.#seen.get(name);
-    if (channels === undefined) this.#seen.set(name, [consumed!]);
-    else channels.push(consumed!);
+    this.#seen.getOrInsert(name, []).push(consumed!);
   }
 
   /**

@@ -18,6 +18,7 @@ import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import type { SleeperTrials } from "../../executor/start/sleeper-trials.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { HeldLists } from "./held-lists.ts";
+import type { UpgradeTrial } from "./try-upgrade.ts";
 import {
   changesByClass,
   changesByService,
@@ -43,12 +44,12 @@ export type TrialProgress = (tried: number, keys: number) => void;
 
 /** What the keys would do when they wake. */
 export class SleeperFindings {
-  readonly changed = new Map<string, ServiceChanges>();
-  readonly changedObjects = new Map<string, ClassOfChanged>();
+  readonly #changed = new Map<string, ServiceChanges>();
+  readonly #changedObjects = new Map<string, ClassOfChanged>();
   /** By receiver. */
-  readonly messages = new Map<string, number>();
-  readonly notes = new Map<string, Note>();
-  readonly heldLists: HeldLists;
+  readonly #messages = new Map<string, number>();
+  readonly #notes = new Map<string, Note>();
+  readonly #heldLists: HeldLists;
   readonly #failures: SleepersTried["failures"][number][] = [];
   #failed = 0;
   #due = 0;
@@ -64,18 +65,14 @@ export class SleeperFindings {
   /** `onWoken` is called in the turn of each key that could wake. */
   constructor(state: NodeState, app: AppDefinition, trials: SleeperTrials, onWoken: (sleeper: Sleeper) => void) {
     this.#onWoken = onWoken;
-    this.heldLists = new HeldLists(app);
+    this.#heldLists = new HeldLists(app);
     this.#state = state;
     this.#trials = trials;
     for (const { era, shape, news, isReported } of trials.plan.shapes)
       if (isReported) this.#classes.set(`${era} ${shape.number}`, { ...news, objects: 0 });
   }
 
-  get classes(): ClassChange[] {
-    return [...this.#classes.values()];
-  }
-
-  tryAll(onProgress: TrialProgress): SleepersTried {
+  tryAll(onProgress: TrialProgress): Partial<UpgradeTrial> {
     const keys = countSleepers(this.#state);
     let tried = 0;
     for (const sleeper of this.#trials.plan.code.sleepers.all(undefined, (error) => this.#fail(null, error))) {
@@ -83,7 +80,16 @@ export class SleeperFindings {
       tried++;
       onProgress(tried, keys);
     }
-    return { keys, due: this.#due, failed: this.#failed, failures: this.#failures };
+    return {
+      sleeping: { keys, due: this.#due, failed: this.#failed, failures: this.#failures },
+      classes: [...this.#classes.values()],
+      heldLists: this.#heldLists.all,
+      changed: [...this.#changed.values()],
+      changedObjects: [...this.#changedObjects.values()],
+      messages: Array.from(this.#messages, ([to, count]) => ({ to, count })),
+      notes: [...this.#notes.values()],
+      warnings: this.#trials.warnings(),
+    };
   }
 
   #try(sleeper: Sleeper): void {
@@ -92,7 +98,7 @@ export class SleeperFindings {
     let changes: KeyChanges | undefined;
     const error = this.#trials.try(sleeper, {
       loaded: (subgraph) => {
-        this.heldLists.addSleeper(subgraph);
+        this.#heldLists.addSleeper(subgraph);
         const hasChangedClass = this.#countObjects(sleeper, subgraph);
         if (!isDue && !hasChangedClass) return;
         this.#trials.addEarlierFields(sleeper, subgraph);
@@ -118,20 +124,20 @@ export class SleeperFindings {
   #addChanges(found: ReturnType<KeyChanges["take"]>): void {
     const firstOf = <T>(known: readonly T[], more: readonly T[]): T[] => [...known, ...more].slice(0, maxExamples);
     for (const each of changesByService(found)) {
-      const { values = 0, first = [] } = this.changed.get(each.service) ?? {};
-      this.changed.set(each.service, { ...each, values: values + each.values, first: firstOf(first, each.first) });
+      const { values = 0, first = [] } = this.#changed.get(each.service) ?? {};
+      this.#changed.set(each.service, { ...each, values: values + each.values, first: firstOf(first, each.first) });
     }
     for (const each of changesByClass(found)) {
-      const { objects = 0, first = [] } = this.changedObjects.get(each.class) ?? {};
+      const { objects = 0, first = [] } = this.#changedObjects.get(each.class) ?? {};
       const sum = { ...each, objects: objects + each.objects, first: firstOf(first, each.first) };
-      this.changedObjects.set(each.class, sum);
+      this.#changedObjects.set(each.class, sum);
     }
   }
 
   #addOutputs({ messages, notes }: TurnOutputs): void {
-    for (const { node } of messages) this.messages.set(node, (this.messages.get(node) ?? 0) + 1);
+    for (const { node } of messages) this.#messages.set(node, (this.#messages.get(node) ?? 0) + 1);
     for (const { fields, ...note } of notes)
-      if (this.notes.size < maxNotes) this.notes.set(note.message, fields === undefined ? note : { ...note, fields });
+      if (this.#notes.size < maxNotes) this.#notes.set(note.message, fields === undefined ? note : { ...note, fields });
   }
 
   #fail(key: string | null, { code, message }: MaceKenError): void {

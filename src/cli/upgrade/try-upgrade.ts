@@ -13,21 +13,21 @@ import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import { headsIn, KernelLoader } from "../../kernel/kernel-loader.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import { keyFigures, type ListFigures } from "../../observe/state/key-figures.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { StoredReader } from "../../observe/log/stored-reader.ts";
 import type { ListDuplicates, ListWait, ComparisonWait, GroupCensus } from "../../lists/group-census.ts";
-import type { SleeperTrials } from "../../executor/start/sleeper-trials.ts";
 import type { UpgradeFacts, UpgradeWarning } from "../../executor/start/upgrade-facts.ts";
 import { namedServices } from "../../turn/state/service-table.ts";
 import { type HeldList, HeldLists } from "./held-lists.ts";
-import { mergeTrialFindings } from "./merge-trials.ts";
+import { mergeTrials } from "./merge-trials.ts";
 import { SleeperFindings, type SleepersTried, type TrialProgress } from "./try-sleepers.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { pendingOfNode } from "../../observe/state/key-reports.ts";
-import { describeTurns, type TurnsRead } from "../../observe/log/read-turns.ts";
+import { describeTurns } from "../../observe/log/read-turns.ts";
 import {
   type SuspendedFate,
   suspendedFates,
@@ -37,11 +37,10 @@ import {
 import {
   changesByClass,
   changesByService,
-  type ClassOfChanged,
-  findTurn,
   maxAlikeChanged,
-  type ServiceChanges,
   UpgradeTurn,
+  type ClassOfChanged,
+  type ServiceChanges,
 } from "./upgrade-changes.ts";
 import { requireDirectory, requireIntactLog, loadInto } from "../../observe/log/read-directory.ts";
 import { FollowerMemory } from "../../driver/follower-memory.ts";
@@ -162,20 +161,8 @@ export function tryUpgrade(
   options: TrialOptions,
   disk = new PinningDisk(),
 ): UpgradeTrial {
-  const sorted = new StoredReader(disk, resolve(path));
-  try {
-    return tryWith(path, app, options, { disk, sorted });
-  } finally {
-    sorted.close();
-  }
-}
-
-function tryWith(
-  path: string,
-  app: AppDefinition,
-  options: TrialOptions,
-  { disk, sorted }: { readonly disk: PinningDisk; readonly sorted: StoredReader },
-): UpgradeTrial {
+  using opened = new DisposableStack();
+  const sorted = opened.adopt(new StoredReader(disk, resolve(path)), (reader) => reader.close());
   const { takesBack, part, onProgress } = options;
   const { directory, manifest } = requireDirectory(disk, path);
   requireIntactLog(disk, directory, manifest, path);
@@ -211,7 +198,7 @@ function tryWith(
   // Only the state says which part a directory has.
   if (part === undefined && stored !== undefined) {
     const node = stored.index === 0 ? manifest.name : manifest.name.slice(0, manifest.name.lastIndexOf("."));
-    return tryWith(path, app, { ...options, part: { node, ...stored } }, { disk, sorted });
+    return tryUpgrade(path, app, { ...options, part: { node, ...stored } }, disk);
   }
   const objects = loader.objectCount;
   if (onProgress !== undefined) loader.countReachable();
@@ -255,14 +242,17 @@ function tryWith(
   const before = facts.services;
   const isRollback = facts.fromVersion > app.version;
   const record = effects.find((effect) => effect.kind === "append")?.bytes;
-  const readTurns = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
-    describeTurns(disk, directory, manifest, first, {
+  /** Returns undefined if the log does not have the turn any more. */
+  const findTurn = (number: number, tried?: { turn: number; record: Uint8Array }): TurnDescription | undefined => {
+    const read = describeTurns(disk, directory, manifest, number, {
       maxPerShape: maxAlikeChanged,
       ...(tried && { tried }),
     });
+    return Iterator.from(read.turns).find((each) => each.turn === number);
+  };
   const { turnNumber } = upgrade;
-  const firstTurn = record && findTurn(readTurns(turn + 1, { turn: turn + 1, record }), turn + 1);
-  const turnBefore = isRollback && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
+  const firstTurn = record && findTurn(turn + 1, { turn: turn + 1, record });
+  const turnBefore = isRollback && turnNumber !== undefined ? findTurn(turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
   const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
@@ -316,11 +306,11 @@ function tryWith(
   const asleep =
     trials === undefined || onProgress === undefined
       ? { classes: facts.changesAsleep }
-      : trySleepers(new SleeperFindings(kernel.view.state, app, trials, onWoken), trials, onProgress);
+      : new SleeperFindings(kernel.view.state, app, trials, onWoken).tryAll(onProgress);
   const ofLists = census && findingsOf(census, passMsPerKey(kernel.view, performance.now() - trialsBeganMs));
   const isComplete = !("sleeping" in asleep) && facts.changesAsleep.length === 0;
   const changedTimers = error !== null || onProgress === undefined ? [] : changedTimersOf(loader.findings, timers);
-  return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), ...ofLists, changedTimers };
+  return { ...(isComplete ? ofHeap : mergeTrials(ofHeap, asleep)), ...ofLists, changedTimers };
 }
 
 function changedTimersOf(findings: StartFindings, awake: readonly TimerState[]): ChangedTimers[] {
@@ -333,24 +323,6 @@ function changedTimersOf(findings: StartFindings, awake: readonly TimerState[]):
     all.set(target, { target, example, count: count + 1 });
   });
   return [...all.values()];
-}
-
-function trySleepers(
-  findings: SleeperFindings,
-  trials: SleeperTrials,
-  onProgress: TrialProgress,
-): Partial<UpgradeTrial> {
-  const sleeping = findings.tryAll(onProgress);
-  return {
-    sleeping,
-    classes: findings.classes,
-    heldLists: findings.heldLists.all,
-    changed: [...findings.changed.values()],
-    changedObjects: [...findings.changedObjects.values()],
-    messages: Array.from(findings.messages, ([to, count]) => ({ to, count })),
-    notes: [...findings.notes.values()],
-    warnings: trials.warnings(),
-  };
 }
 
 function findingsOf(census: GroupCensus, msPerKey: number): Partial<UpgradeTrial> {

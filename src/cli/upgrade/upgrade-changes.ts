@@ -6,7 +6,6 @@ import { isPathName, pathSeparator } from "../../base/service-key.ts";
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { NodeState } from "../../turn/state/node-state.ts";
 import { type Change, type ChangedObjects, changeLine } from "../../observe/state/describe-patch.ts";
-import type { TurnsRead } from "../../observe/log/read-turns.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 
 export interface ServiceChanges {
@@ -48,12 +47,6 @@ export class UpgradeTurn implements LogWatch {
     if (this.#before !== undefined && this.#before < (root as NodeState).version) this.turnNumber = turn;
     this.#before = undefined;
   }
-}
-
-/** `read` describes the log from this turn on. Returns undefined if the log does not have the turn any more. */
-export function findTurn(read: TurnsRead, turnNumber: number): TurnDescription | undefined {
-  for (const turn of read.turns) if (turn.turn === turnNumber) return turn;
-  return undefined;
 }
 
 export function changesByService({

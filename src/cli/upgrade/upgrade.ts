@@ -10,8 +10,8 @@ import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { invalidKinds } from "../../keys/life/service-check.ts";
 import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
-import { print, printError, printReport, errorAsJson } from "../command/output.ts";
-import { progressLine } from "../command/progress-line.ts";
+import { print, printError, printReport, errorAsJson, countText } from "../command/output.ts";
+import { ProgressLine } from "../command/progress-line.ts";
 import { usage } from "../command/parse.ts";
 import { formatPaths } from "../../observe/format/format-names.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
@@ -27,7 +27,6 @@ import { mergeTrials } from "./merge-trials.ts";
 import { refusedByKind, removedMessageWarning } from "./messages-of-peers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
-const keysBetweenProgress = 100;
 const maxShownFailures = 10;
 
 export const command: CommandSpec = {
@@ -74,24 +73,20 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const { tryUpgrade } = await import("./try-upgrade.ts");
   const { loaded: app, warnings: ofCode } = await withCodeWarnings(() => loadApp(input.arguments["APP"]!));
   await (await import("../../node/running/retired-modules.ts")).loadRetired(app);
-  const beganMs = performance.now();
+  const progress = new ProgressLine();
   const parts = await mapParts(node, async (path, index) => {
     const part = node.whole && { node: node.whole.name, index: index!, count: node.parts.length };
-    const progress = progressLine(process.stderr);
-    const onProgress = (tried: number, keys: number): void => {
-      if (tried % keysBetweenProgress !== 0) return;
-      const text = `${tried.toLocaleString("en")} of ${countOf(keys, "sleeping key")} tried`;
-      progress.show((performance.now() - beganMs) / 1000, index === undefined ? text : `part ${index}: ${text}`);
-    };
+    const where = index === undefined ? "" : `part ${index}: `;
+    const onProgress = (tried: number, keys: number): void =>
+      progress.show(() => `${where}${tried.toLocaleString("en")} of ${countText(keys, "sleeping key")} tried`);
     const takesBack = input.numbers["take-back-from"];
     const { "repeat-upgrade": repeatUpgrade, "accept-loss": acceptLoss } = input.values;
     const options = { takesBack, repeatUpgrade, acceptLoss, part, onProgress };
-    const own = await readBesideNode(path, (disk) => tryUpgrade(path, app, options, disk)).finally(() =>
-      progress.clear(),
-    );
+    const own = await readBesideNode(path, (disk) => tryUpgrade(path, app, options, disk)).finally(progress.clear);
     return { ...own, error: inPart(index, own.error) };
   });
-  const tried = mergeTrials(parts);
+  // The node would start only if every part would.
+  const tried = parts.length === 1 ? parts[0]! : mergeTrials(parts[0]!, ...parts.slice(1));
   const changedLists = ({ heldLists }: UpgradeTrial): HeldList[] =>
     heldLists.filter(({ list, isRemoved }) => isRemoved || tried.rebuiltLists.some(({ name }) => name === list));
   const refused = refusedByKind(tried.refused, app);
@@ -138,10 +133,10 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   section("changes", changedObjectRows(trial.changedObjects ?? []));
   section("lists", [
     ...trial.rebuiltLists.map(
-      ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
+      ({ name, keys, reason }) => `${name}  rebuilt from ${countText(keys, "key")}, because ${reason}`,
     ),
     ...(trial.comparedLists ?? []).map(
-      ({ name, keys, reason }) => `${name}  compared with ${countOf(keys, "key")}, because ${reason}`,
+      ({ name, keys, reason }) => `${name}  compared with ${countText(keys, "key")}, because ${reason}`,
     ),
     ...trial.duplicates.flatMap(duplicateRows),
     ...trial.heldLists.map(formatHeldList),
@@ -167,7 +162,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   section("schedules", [
     ...trial.changedSchedules,
     ...trial.changedTimers.map(
-      ({ target, example, count }) => `${target}  ${countOf(count, "timer")}, such as ${example}`,
+      ({ target, example, count }) => `${target}  ${countText(count, "timer")}, such as ${example}`,
     ),
   ]);
   const hasOtherData = fromVersion !== toVersion || trial.classes.length > 0;
@@ -213,9 +208,9 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   const warned =
     trial.warnings.length === 0
       ? ""
-      : ` There ${trial.warnings.length === 1 ? "is" : "are"} ${countOf(trial.warnings.length, "warning")}.`;
+      : ` There ${trial.warnings.length === 1 ? "is" : "are"} ${countText(trial.warnings.length, "warning")}.`;
   const failed = trial.sleeping?.failed ?? 0;
-  const unwoken = failed === 0 ? "" : `, but ${countOf(failed, "sleeping key")} could not wake`;
+  const unwoken = failed === 0 ? "" : `, but ${countText(failed, "sleeping key")} could not wake`;
   const duplicates = trial.duplicates.length === 0 ? "" : " A unique list would have duplicates.";
   const starts = `It would start${isRollback ? ` with --take-back-from ${trial.fromVersion}` : ""}${unwoken}.${duplicates}${warned}`;
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
@@ -253,7 +248,7 @@ function classRows({
   unset,
   renamed = {},
 }: ClassChange): string[] {
-  const head = `${shortClass(name)}  ${countOf(objects, "object")}`;
+  const head = `${shortClass(name)}  ${countText(objects, "object")}`;
   return [
     name === storedName ? head : `${head}, stored as ${storedName}, now ${name}`,
     ...Object.entries(renamed).map(([from, to]) =>
@@ -277,19 +272,15 @@ function changedObjectRows(classes: readonly ClassOfChanged[]): string[] {
   const rows = classes
     .slice(0, maxClasses)
     .flatMap(({ class: name, objects, first }) => [
-      `${name}  ${countOf(objects, "object")}`,
+      `${name}  ${countText(objects, "object")}`,
       ...first.map(({ text }) => `  ${text}`),
     ]);
   const more = classes.length - maxClasses;
   return more > 0 ? [...rows, `and objects of ${more} more ${more === 1 ? "class" : "classes"}: see --json`] : rows;
 }
 
-function countOf(count: number, one: string): string {
-  return `${count.toLocaleString("en")} ${one}${count === 1 ? "" : "s"}`;
-}
-
 function changeRows({ service, values, isPart, first }: ServiceChanges): string[] {
-  const count = `${isPart ? "at least " : ""}${countOf(values, "value")}`;
+  const count = `${isPart ? "at least " : ""}${countText(values, "value")}`;
   return [`${service}  ${count}`, ...first.map((line) => `  ${line}`), ...(values > first.length ? ["  …"] : [])];
 }
 
@@ -306,7 +297,7 @@ function sleepingRows({ sleeping }: UpgradeTrial): string[] {
   const { keys, due, failed, failures } = sleeping;
   const shown = failures.slice(0, maxShownFailures);
   return [
-    `${countOf(keys, "key")} tried${due === 0 ? "" : `; ${due.toLocaleString("en")} would be woken in the background`}`,
+    `${countText(keys, "key")} tried${due === 0 ? "" : `; ${due.toLocaleString("en")} would be woken in the background`}`,
     ...shown.map(({ message }) => `! ${message}`),
     ...(failed > shown.length ? [`! and ${(failed - shown.length).toLocaleString("en")} more`] : []),
   ];
@@ -320,7 +311,7 @@ function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }
     [toItself.count + deferred.count, "message"],
     [effects.count, "effect"],
   ];
-  const some = counts.filter(([count]) => count > 0).map(([count, one]) => countOf(count, one));
+  const some = counts.filter(([count]) => count > 0).map(([count, one]) => countText(count, one));
   return some.length === 0 ? [] : [some.join(", ")];
 }
 

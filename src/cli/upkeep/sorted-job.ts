@@ -1,9 +1,8 @@
 /** Repeats a command on a node's sorted files until its job is done (node/operators/sorted-commands.ts), and shows the progress. */
-import { performance } from "node:perf_hooks";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import type { SortedAnswer, SortedSize } from "../../node/operators/sorted-commands.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
-import { progressLine } from "../command/progress-line.ts";
+import { ProgressLine } from "../command/progress-line.ts";
 import type { Done, SendOrder } from "../operate/ask.ts";
 import type { AskedNode, AskedPart } from "../operate/asked-node.ts";
 import { type LostData, lossOfRange } from "../data/losses.ts";
@@ -20,8 +19,7 @@ export async function runJob(
   doing: string,
   parts = node.parts,
 ): Promise<JobDone> {
-  const line = progressLine(process.stderr);
-  const beganMs = performance.now();
+  const line = new ProgressLine();
   const lost: LostData[] = [];
   const runInPart = async (order: SendOrder, { index }: AskedPart): Promise<SortedAnswer> => {
     let shortage: string | undefined;
@@ -29,12 +27,8 @@ export async function runJob(
       const answer = await order<SortedAnswer>({ ...request, job });
       job = answer.job;
       if (job === undefined) {
-        lost.push(
-          ...(answer.lost ?? []).map((range) => ({
-            ...lossOfRange(range),
-            ...(index !== undefined && { part: index }),
-          })),
-        );
+        const inPart = index === undefined ? {} : { part: index };
+        for (const range of answer.lost ?? []) lost.push({ ...lossOfRange(range), ...inPart });
         return answer;
       }
       const where = index === undefined ? "" : ` of part ${index}`;
@@ -44,7 +38,7 @@ export async function runJob(
         process.stderr.write(`${waits}. It goes on when that changes, even if you end this command.\n`);
       }
       shortage = answer.shortage;
-      line.show((performance.now() - beganMs) / 1_000, `${doing} ${formatSize(answer.before)}${where}`);
+      line.show(() => `${doing} ${formatSize(answer.before)}${where}`);
     }
   };
   return { ...(await node.write(request.command, runInPart, parts).finally(line.clear)), lost };

@@ -89,10 +89,15 @@ export function readManifest(disk: Disk, path: string): Manifest | null {
 
 /** Replaces the manifest as a whole, in the newest format; durable on return. Throws DiskErrors. */
 export function writeManifest(disk: Disk, path: string, manifest: Manifest): void {
-  const temporary = pathIn(path, temporaryName);
+  replaceFile(disk, path, manifestName, encodeManifest(disk, { ...manifest, format: manifestFormat }));
+}
+
+/** Replaces a file of the directory atomically; durable on return. Throws DiskErrors. */
+export function replaceFile(disk: Disk, path: string, name: string, bytes: Uint8Array, through = temporaryName): void {
+  const temporary = pathIn(path, through);
   if (disk.kind(temporary) !== null) disk.unlink(temporary);
-  writeWholeFile(disk, temporary, [encodeManifest(disk, { ...manifest, format: manifestFormat })]);
-  disk.rename(temporary, pathIn(path, manifestName));
+  writeWholeFile(disk, temporary, [bytes]);
+  disk.rename(temporary, pathIn(path, name));
   disk.syncDirectoryNow(path);
 }
 

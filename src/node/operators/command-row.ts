@@ -65,6 +65,8 @@ export interface SnapshotProgress {
   readonly keepsHistory: boolean;
   /** Given if the snapshot is not done, and the log cannot grow: the reason. */
   readonly shortage?: string;
+  /** Set if the log keeps unused names of properties, and the node has looked for them. */
+  readonly searchesNames?: true;
 }
 
 /** See driver/backup-names.ts. */
@@ -83,6 +85,10 @@ export interface BlanksAnswer {
 export interface PartAnswer<Answer> {
   readonly part: number;
   readonly answer: Answer;
+}
+
+export function answersIn<T>(answers: readonly PartAnswer<T>[]): T[] {
+  return answers.map(({ answer }) => answer);
 }
 
 /** The node whose parts were asked. */

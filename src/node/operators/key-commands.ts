@@ -7,7 +7,7 @@ import { merged } from "../../observe/state/merged.ts";
 import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
 import { isKindName, pathProblem } from "../../observe/state/typed-paths.ts";
 import type { Sortable } from "../../service/list.ts";
-import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
+import { exactly, listOf, naturalNumber, optional, reads, text, writes, answersIn, type Check } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
 import { defaultHistoryTurns, readHistory } from "../../observe/state/history.ts";
 
@@ -126,10 +126,6 @@ export const keyCommands = {
 /** A stopped node has no such limit, because its log would be read again for each page. */
 function bounded<T extends { readonly limit: number }>(args: T): T {
   return { ...args, limit: Math.min(args.limit, maxPageEntries) };
-}
-
-function answersIn<T>(answers: readonly { readonly answer: T }[]): T[] {
-  return answers.map(({ answer }) => answer);
 }
 
 interface PartPage<T> {
