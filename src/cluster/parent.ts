@@ -52,9 +52,8 @@ class Parent {
   readonly #generations: PartProcesses[] = [];
   /** The processes of the version with which this parent was started. */
   readonly #processes: PartProcesses;
-  /** Only the first call of `#end` or `#fail` counts. */
-  #end: (code: number) => void = () => {};
-  #fail: (error: unknown) => void = () => {};
+  /** The exit code. Only the first code or error counts. */
+  readonly #exit = Promise.withResolvers<number>();
   #isRefused = false;
   #isHeld: boolean;
   /** What the first process of a node in one piece has reported. Later processes take the same ports. */
@@ -78,21 +77,13 @@ class Parent {
 
   async run(): Promise<number> {
     const { stopping, onNote } = this.#options;
-    try {
-      return await new Promise<number>((resolve, reject) => {
-        this.#end = resolve;
-        this.#fail = reject;
-        void stopping.then((why) => {
-          if (why !== undefined) onNote({ level: "warn", message: why });
-          resolve(0);
-        });
-        (this.#runOptions.log === undefined ? this.#runHere() : this.#runAmongMachines(this.#runOptions.log)).catch(
-          reject,
-        );
-      });
-    } finally {
-      await this.#stop();
-    }
+    const { log } = this.#runOptions;
+    void stopping.then((why) => {
+      if (why !== undefined) onNote({ level: "warn", message: why });
+      this.#exit.resolve(0);
+    });
+    (log === undefined ? this.#runHere() : this.#runAmongMachines(log)).catch(this.#exit.reject);
+    return this.#exit.promise.finally(() => this.#stop());
   }
 
   #addGeneration(launch: Launch): PartProcesses {
@@ -127,7 +118,7 @@ class Parent {
     if (this.#runOptions.drainFrames !== true) return;
     await processes.until(() => processes.slots.every(({ run }) => run?.isDrained === true));
     this.#options.onDrained(processes.slots.some(({ run }) => run?.hasJobs === true));
-    this.#end(0);
+    this.#exit.resolve(0);
   }
 
   /**
@@ -154,14 +145,14 @@ class Parent {
       onNote: this.#options.onNote,
       listen: (former) => this.#listen(former),
       takenOver: () => this.#takenOver(),
-      failed: (error) => this.#fail(error),
+      failed: this.#exit.reject,
     });
     await this.#directory.start();
   }
 
   #takenOver(): void {
     this.#options.onNote({ level: "info", message: "another process has taken over the node" });
-    this.#end(0);
+    this.#exit.resolve(0);
   }
 
   async #runAmongMachines(url: string): Promise<void> {
@@ -268,8 +259,8 @@ class Parent {
   #failed({ code, error, message }: PartFailure): void {
     if (message !== undefined) this.#options.onNote({ level: "error", message });
     this.#isRefused = error !== undefined;
-    if (error === undefined) this.#end(code);
-    else this.#fail(error);
+    if (error === undefined) this.#exit.resolve(code);
+    else this.#exit.reject(error);
   }
 
   async #stop(): Promise<void> {

@@ -3,13 +3,14 @@
  * elsewhere, fetches the files again, and reuses only the sorted files that it finds. Commands on this machine find the
  * node by the directory's name.
  */
-import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, uptime } from "node:os";
 import { join, resolve } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { wallMs } from "../base/timers-node.ts";
 import { bootName, isLockFile } from "../log/disk/data-directory.ts";
 import { isSortedFile } from "../log/disk/file-names.ts";
+import { textIfReadable } from "../system/files.ts";
 
 /** At most this many processes on one machine can own or follow a node. */
 export const maxWorkingDirectories = 16;
@@ -51,7 +52,7 @@ export function unusable(path: string, why: string, cause?: unknown): MaceKenErr
 export function clearWorkingDirectory(path: string, keepsSorted: boolean): void {
   const boot = keepsSorted ? currentBoot() : undefined;
   const marker = join(path, bootName);
-  const isSameBoot = boot !== undefined && readIfThere(marker) === boot;
+  const isSameBoot = boot !== undefined && textIfReadable(marker) === boot;
   const stays = (name: string): boolean =>
     isLockFile(name) || (isSameBoot && (isSortedFile(name) || name === bootName));
   for (const name of readdirSync(path)) if (!stays(name)) rmSync(join(path, name), { recursive: true });
@@ -65,13 +66,5 @@ export function clearWorkingDirectory(path: string, keepsSorted: boolean): void 
 
 /** Identifies this run of the operating system. Outside Linux it is the time of the boot, which changes when the clock is set. */
 function currentBoot(): string {
-  return readIfThere("/proc/sys/kernel/random/boot_id") ?? String(Math.round((wallMs() / 1_000 - uptime()) / 10));
-}
-
-function readIfThere(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
+  return textIfReadable("/proc/sys/kernel/random/boot_id") ?? String(Math.round((wallMs() / 1_000 - uptime()) / 10));
 }

@@ -3,7 +3,7 @@
  * copy of each part first, so that the other machines never count on a version that is certain to be refused.
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, ignoring } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
@@ -84,9 +84,7 @@ async function rehearse(
   index: number,
   ifMixed: string | undefined,
 ): Promise<number | undefined> {
-  const copy = await privateCopy(url, nameOfPart(name, index)).catch((error: unknown) => {
-    if (!(error instanceof MaceKenError) || error.code !== "MK_FILE_NOT_FOUND") throw error;
-  });
+  const copy = await privateCopy(url, nameOfPart(name, index)).catch(ignoring("MK_FILE_NOT_FOUND"));
   if (copy === undefined) return undefined;
   try {
     return await tryOn(copy.directory);

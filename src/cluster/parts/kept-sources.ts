@@ -2,10 +2,11 @@
  * The text of the program's own modules, as it was when the node started. An operator may copy another version over them.
  * Every later child and spare loads this text, so that only a deployment changes the code. Packages and JSON files are not kept.
  */
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
+import { textIfReadable } from "../../system/files.ts";
 import type { Launch } from "./launch.ts";
 
 /** The text of each module, by its path. */
@@ -21,7 +22,7 @@ export function realFile({ file, runtime }: Launch): string {
 export function keepSources({ file, runtime }: Launch): KeptSources {
   try {
     const modules = [...programFiles(realpathSync(resolve(runtime?.cwd ?? "", file)))].filter(isCompilable);
-    const entries = modules.map((path) => [path, textOf(path)] as const);
+    const entries = modules.map((path) => [path, textIfReadable(path)] as const);
     return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
   } catch {
     return {};
@@ -29,13 +30,5 @@ export function keepSources({ file, runtime }: Launch): KeptSources {
 }
 
 export function haveChanged(kept: KeptSources): boolean {
-  return Object.entries(kept).some(([path, text]) => textOf(path) !== text);
-}
-
-function textOf(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
+  return Object.entries(kept).some(([path, text]) => textIfReadable(path) !== text);
 }

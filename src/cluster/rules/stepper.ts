@@ -75,9 +75,13 @@ export class Stepper {
     const parts = place(this.#count, machines, view.versions);
     const members = machines.filter(({ isLeaving }) => !isLeaving).map(({ id }) => id);
     const isCalm = this.#members.forMs("all", members.sort().join(), nowMs) >= calmMs;
-    const timings = parts.map((part): PartTiming => {
-      return { ...this.#ownerTiming(part, view, nowMs), isCalm, isTargetReady: isTargetReady(part, others) };
-    });
+    const timings = parts.map(
+      (part): PartTiming => ({
+        ...this.#ownerTiming(part, view, nowMs),
+        isCalm,
+        isTargetReady: isTargetReady(part, others),
+      }),
+    );
     const actions = parts.map((part) => placementAction(own, stopping, part, timings[part.index]!));
     const having = (action: PlacementAction): number[] => [...actions.keys()].filter((at) => actions[at] === action);
     const ready = having("give").map((index) => parts[index]!);

@@ -119,10 +119,6 @@ export interface HandedRequest {
 /** In base64, this many bytes still fit into a string of the engine. */
 const maxHandedBytes = 400_000_000;
 
-function base64Of(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
-}
-
 function tooLong(what: "call" | "answer", { length }: Uint8Array): MaceKenError {
   const message = `the ${what} has ${length} bytes, and a take-over passes on at most ${maxHandedBytes}`;
   const remedy = "Repeat the call in the new process, or divide it.";
@@ -134,7 +130,7 @@ export function requestMessage(request: number, asked: OutsideRequest, app: AppD
   const writer = new Writer(1024);
   writeRequest(writer, asked, app);
   if (writer.length > maxHandedBytes) throw tooLong("call", writer.view());
-  return { say: "request", request, bytes: base64Of(writer.view()) };
+  return { say: "request", request, bytes: writer.view().toBase64() };
 }
 
 /** The old process goes on when the channel closes. It can hand over to 0.9.0, which can hand over to this release. */
@@ -201,5 +197,5 @@ export interface RequestTaker {
 export function answerMessage(request: number, outcome: Outcome<unknown>): FromNew {
   const bytes = encodeStoredOutcome(outcome);
   if (bytes.length > maxHandedBytes) return answerMessage(request, { ok: false, error: tooLong("answer", bytes) });
-  return { say: "answer", request, outcome: base64Of(bytes) };
+  return { say: "answer", request, outcome: bytes.toBase64() };
 }

@@ -296,14 +296,12 @@ export class HandOver {
 
   /** Makes the calls of this process wait until `#decided` is called. */
   #postponeCalls(): void {
-    this.#node.postpone(
-      new Promise((resolve) => {
-        this.#decided = () => {
-          this.#node.postpone(undefined);
-          resolve();
-        };
-      }),
-    );
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#node.postpone(promise);
+    this.#decided = () => {
+      this.#node.postpone(undefined);
+      resolve();
+    };
   }
 
   /** Waits for one round of the event loop, and then pauses the connections whose answers have left in it. */
@@ -392,9 +390,9 @@ export class HandOver {
     this.#phase = "begun";
     for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
     if (waitsForProgram) this.#work = this.#watchProgram();
-    let onFinished!: () => void;
-    this.#node.moved(this.#forward, new Promise((resolve) => (onFinished = resolve)));
-    await this.#give(begun).finally(onFinished);
+    const finished = Promise.withResolvers<void>();
+    this.#node.moved(this.#forward, finished.promise);
+    await this.#give(begun).finally(finished.resolve);
   }
 
   #watchProgram(): ProgramWork {

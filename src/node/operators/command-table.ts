@@ -17,25 +17,25 @@ import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
-import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
+import { minOf, merged } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { countTimersOfCalls, isOfProgram, type TimerReport, timerReport } from "../../observe/state/timers.ts";
 import { waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import {
-  type Check,
   exactly,
   listOf,
   optional,
-  type PartAnswer,
-  type NodeReader,
   reads,
   text,
   unchecked,
   unknownCommand,
   naturalNumber,
-  type WriteRow,
   writes,
+  answersIn,
+  type Check,
+  type NodeReader,
+  type WriteRow,
 } from "./command-row.ts";
 import { type DeadAnswer, deadLetterReport, type LetterChoice, letterIds, operateOnLetters } from "./dead-letters.ts";
 import {
@@ -131,11 +131,7 @@ export const commandTable = {
   backlog: reads({
     arguments: { limit: optional(naturalNumber) },
     answer: (node, { limit = ownersShown }) => backlogOf(node, limit),
-    merge: (answers, { limit = ownersShown }) =>
-      mergeBacklogs(
-        answers.map(({ answer }) => answer),
-        limit,
-      ),
+    merge: (answers, { limit = ownersShown }) => mergeBacklogs(answersIn(answers), limit),
     isBroadcast: true,
   }),
 
@@ -330,7 +326,7 @@ function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise
     // A request that names no letters must not mean all of them.
     isValid: ({ ids, peer, owner, all }) => [ids, peer, owner, all].filter((given) => given !== undefined).length === 1,
     answer: (node, choice) => operateOnLetters(node, action, choice),
-    merge: (answers) => addUp(answers, { upTo: minOf }),
+    merge: (answers) => merged(answersIn(answers), { upTo: minOf }),
   });
 }
 
@@ -338,7 +334,7 @@ function effectCommand(action: "retry" | "drop"): WriteRow<EffectChoice, Promise
   return writes({
     arguments: { ids: listOf(naturalNumber), all: optional(exactly(true)) },
     answer: (node, choice) => operateOnEffects(node, action, choice),
-    merge: (answers) => addUp(answers),
+    merge: (answers) => merged(answersIn(answers)),
   });
 }
 
@@ -346,16 +342,9 @@ function pauseCommand(action: "pause" | "resume"): WriteRow<PauseChoice, Promise
   return writes({
     arguments: { names: listOf(text), owner: optional(text) },
     answer: (node, choice) => pauseEffects(node, action, choice),
-    merge: (answers) => addUp(answers),
+    merge: (answers) => merged(answersIn(answers)),
     isBroadcast: true,
   });
-}
-
-function addUp<T extends object>(answers: readonly PartAnswer<T>[], rules?: MergeRules<T>): T {
-  return merged(
-    answers.map(({ answer }) => answer),
-    rules,
-  );
 }
 
 function partCommandsOf({ process }: NodeReader): Promise<PartCommands> {

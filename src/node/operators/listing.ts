@@ -132,7 +132,7 @@ export function listing<
     if (known !== undefined && performance.now() < known.validUntilMs) return known;
     const looksAhead = after !== undefined && spec.sleeping === undefined && !limits.yieldsToTurns;
     const maxEntries = limits.maxEntries * (looksAhead ? lookAhead.pages : 1);
-    const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => compareIds(a, b));
+    const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => Number(a > b) - Number(a < b));
     const visit = (entry: Entry | undefined): void => {
       if (entry === undefined) return;
       const id = spec.idOf(entry, node, args);
@@ -224,8 +224,4 @@ async function addSleepers<Report>(
     1,
   );
   return cursor;
-}
-
-function compareIds(a: EntryId, b: EntryId): number {
-  return Number(a > b) - Number(a < b);
 }

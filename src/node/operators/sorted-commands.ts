@@ -14,12 +14,13 @@ import { inSlices } from "../process/slices.ts";
 import {
   exactly,
   listOf,
-  type NodeWriter,
   optional,
-  type PartAnswer,
-  type PurgedFiles,
   text,
   writes,
+  answersIn,
+  type NodeWriter,
+  type PartAnswer,
+  type PurgedFiles,
 } from "./command-row.ts";
 import { mergeKept } from "../../observe/kept-copies.ts";
 
@@ -56,10 +57,7 @@ const jobs = new Map<string, Job>();
 
 const job = optional(text);
 const merge = (answers: readonly PartAnswer<SortedAnswer>[]): SortedAnswer =>
-  merged(
-    answers.map(({ answer }) => answer),
-    { kept: mergeKept },
-  );
+  merged(answersIn(answers), { kept: mergeKept });
 
 export const sortedCommands = {
   "sorted flush": writes({

@@ -26,8 +26,7 @@ export class UnawaitedCalls {
   }
 
   static of(kernel: KernelView): UnawaitedCalls {
-    if (!counters.has(kernel)) counters.set(kernel, new UnawaitedCalls(kernel));
-    return counters.get(kernel)!;
+    return counters.getOrInsertComputed(kernel, () => new UnawaitedCalls(kernel));
   }
 
   /** For readers that poll. It is undefined until the first search has ended. */

@@ -50,8 +50,49 @@ export class PartCommands {
   }
 
   /** Errors: MK_USAGE, those of the command, MK_NODE_NOT_RUNNING if it was not sent, MK_NODE_SILENT if it may have been done. */
-  forward(forwarded: Forwarded): Promise<unknown> {
-    return forward(this.#target, forwarded);
+  async forward({ part, request, waitMs = defaultWaitMs, isUrgent }: Forwarded): Promise<unknown> {
+    const { kernel, driver, parts } = this.#target;
+    const { node, index, count } = kernel.options.part!;
+    const command = (request as { readonly command?: unknown } | null)?.command;
+    const isForwardedTwice = command === "of part";
+    const isValidWait = typeof waitMs === "number" && waitMs > 0 && waitMs <= maxWaitMs;
+    if (!Number.isInteger(part) || part < 0 || part >= count || isForwardedTwice || !isValidWait)
+      throw new MaceKenError("MK_USAGE", `the request has to name one part of ${node}, from 0 to ${count - 1}`, {
+        remedy: "Use the same version of maceken as the node.",
+      });
+    /** The error names the cause of the part's absence if that is known. */
+    const failure = (code: "MK_NODE_SILENT" | "MK_NODE_NOT_RUNNING", what: string, remedy: string): MaceKenError => {
+      const missing = parts!.missing(part);
+      if (missing === undefined) return new MaceKenError(code, `part ${part} ${what}`, { remedy });
+      const message = `part ${part} ${causeTexts[missing.cause]}: ${missing.why}`;
+      return new MaceKenError(code, message, { remedy: missing.remedy });
+    };
+    const silence = (what: string): MaceKenError =>
+      failure(
+        "MK_NODE_SILENT",
+        what,
+        "A handler may be running all this time, or its process is suspended or cut off.",
+      );
+    const isSilent = (): boolean =>
+      part !== index && parts!.isSilent(part) && (isUrgent === true || parts!.missing(part) !== undefined);
+    if (isSilent()) throw silence("has stopped answering");
+    // Any other command may still be carried out, so its answer is worth the whole wait.
+    const isGivenUp = (): boolean => (isUrgent === true || command === "status") && isSilent();
+    let isSettled = false;
+    const late = async (): Promise<never> => {
+      await waitUntil(() => isSettled || isGivenUp(), waitMs, silenceCheckMs);
+      throw silence(isGivenUp() ? "has stopped answering" : `has not answered for ${waitMs / 1000} s`);
+    };
+    try {
+      return await Promise.race([parts!.ask(part, request), late()]);
+    } catch (error) {
+      const { code, message } = error as MaceKenError;
+      if (code === "MK_CLIENT_STOPPED") throw new MaceKenError("MK_NODE_SILENT", message, { remedy: whereItIs });
+      if (code !== "MK_HELD_BACK" || part === index || driver!.forwarding?.awayMs(part) === undefined) throw error;
+      throw failure("MK_NODE_NOT_RUNNING", "cannot be reached", whereItIs);
+    } finally {
+      isSettled = true;
+    }
   }
 
   async ownDashboard(question: unknown): Promise<PartShare> {
@@ -63,48 +104,5 @@ export class PartCommands {
     const share: PartShare = { pid: process.pid, host: hostname() };
     if ((machine ?? thisMachine) !== thisMachine) return share;
     return { ...share, text: await this.#target.http!.ownMetrics() };
-  }
-}
-
-async function forward(
-  { kernel, driver, parts }: PartTarget,
-  { part, request, waitMs = defaultWaitMs, isUrgent }: Forwarded,
-): Promise<unknown> {
-  const { node, index, count } = kernel.options.part!;
-  const command = (request as { readonly command?: unknown } | null)?.command;
-  const isForwardedTwice = command === "of part";
-  const isValidWait = typeof waitMs === "number" && waitMs > 0 && waitMs <= maxWaitMs;
-  if (!Number.isInteger(part) || part < 0 || part >= count || isForwardedTwice || !isValidWait)
-    throw new MaceKenError("MK_USAGE", `the request has to name one part of ${node}, from 0 to ${count - 1}`, {
-      remedy: "Use the same version of maceken as the node.",
-    });
-  /** The error names the cause of the part's absence if that is known. */
-  const failure = (code: "MK_NODE_SILENT" | "MK_NODE_NOT_RUNNING", what: string, remedy: string): MaceKenError => {
-    const missing = parts!.missing(part);
-    if (missing === undefined) return new MaceKenError(code, `part ${part} ${what}`, { remedy });
-    const message = `part ${part} ${causeTexts[missing.cause]}: ${missing.why}`;
-    return new MaceKenError(code, message, { remedy: missing.remedy });
-  };
-  const silence = (what: string): MaceKenError =>
-    failure("MK_NODE_SILENT", what, "A handler may be running all this time, or its process is suspended or cut off.");
-  const isSilent = (): boolean =>
-    part !== index && parts!.isSilent(part) && (isUrgent === true || parts!.missing(part) !== undefined);
-  if (isSilent()) throw silence("has stopped answering");
-  // Any other command may still be carried out, so its answer is worth the whole wait.
-  const isGivenUp = (): boolean => (isUrgent === true || command === "status") && isSilent();
-  let isSettled = false;
-  const late = async (): Promise<never> => {
-    await waitUntil(() => isSettled || isGivenUp(), waitMs, silenceCheckMs);
-    throw silence(isGivenUp() ? "has stopped answering" : `has not answered for ${waitMs / 1000} s`);
-  };
-  try {
-    return await Promise.race([parts!.ask(part, request), late()]);
-  } catch (error) {
-    const { code, message } = error as MaceKenError;
-    if (code === "MK_CLIENT_STOPPED") throw new MaceKenError("MK_NODE_SILENT", message, { remedy: whereItIs });
-    if (code !== "MK_HELD_BACK" || part === index || driver!.forwarding?.awayMs(part) === undefined) throw error;
-    throw failure("MK_NODE_NOT_RUNNING", "cannot be reached", whereItIs);
-  } finally {
-    isSettled = true;
   }
 }

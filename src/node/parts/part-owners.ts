@@ -6,7 +6,6 @@
  */
 import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
-import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
 import { hostName } from "../../database/claim.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
@@ -102,16 +101,6 @@ export function ownersInDatabase(log: OwnedLog, part: NodePart): FindOwners {
   function misses(view: PublishedView | undefined, wasMet: boolean): boolean {
     if (view === undefined) return false;
     return wasMet ? view.suspects.includes(part.index) : view.missing.some((each) => each.part === part.index);
-  }
-}
-
-/** Returns undefined if the database does not answer. */
-export async function unlessUnavailable(finding: Promise<FoundOwners>): Promise<FoundOwners | undefined> {
-  try {
-    return await finding;
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return undefined;
   }
 }
 

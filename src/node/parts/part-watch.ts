@@ -3,6 +3,7 @@
  * mixed versions of the app. It writes one note when a trouble begins and one when it is over, and keeps the view that
  * `maceken status`, the dashboard and the metrics show. Changes nothing.
  */
+import { ignoring } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { span } from "../../base/span.ts";
 import { type PartContact, suspectAfterChecks } from "../../driver/parts/part-contact.ts";
@@ -11,7 +12,7 @@ import type { Reach } from "../../kernel/kernel-view.ts";
 import { causeTexts, type MissingPart, mixedVersions, type PartView } from "../../observe/state/missing-parts.ts";
 import type { PublishedView } from "../discovery/views-table.ts";
 import { diagnose, type Evidence } from "./diagnosis.ts";
-import { type FindOwners, type FoundOwners, type MetProcess, unlessUnavailable } from "./part-owners.ts";
+import type { FindOwners, MetProcess } from "./part-owners.ts";
 
 export const checkEveryMs = 500;
 /** A trouble is reported after this many checks. A move, a deployment and the restart of a small part are over sooner. */
@@ -144,9 +145,9 @@ export class PartWatch {
     const view = this.#viewToPublish();
     const asked = [...this.#absences];
     this.#isLookingUp = true;
-    const owners: FoundOwners | undefined = await unlessUnavailable(
-      this.#ports.findOwners(view, (index) => this.#lastMet(index)),
-    );
+    const lastMet = (index: number): MetProcess => this.#ports.contactWith(index).process ?? "none";
+    // The result is undefined if the database does not answer.
+    const owners = await this.#ports.findOwners(view, lastMet).catch(ignoring());
     this.#isLookingUp = false;
     this.#checksSinceLookup = 0;
     this.#hasLookupFailed = owners === undefined;
@@ -156,10 +157,6 @@ export class PartWatch {
       const isDue = this.#ports.contactWith(index).failedChecks >= reportAfterChecks;
       if (owner !== undefined && isDue && this.#absences.get(index) === absence) this.#report(index, absence, owner);
     }
-  }
-
-  #lastMet(index: number): MetProcess {
-    return this.#ports.contactWith(index).process ?? "none";
   }
 
   #report(index: number, absence: Absence, owner: Evidence["owner"]): void {

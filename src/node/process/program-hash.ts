@@ -1,8 +1,8 @@
 /** Identifies the code of a program, so that a start can tell a deployment from a restart. */
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { contentHash } from "../../base/hash.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { textIfReadable } from "../../system/files.ts";
 import type { TurnPorts } from "../../turn/contract/turn-ports.ts";
 
 type ProgramHashes = Pick<TurnPorts, "programHash" | "helpersHash">;
@@ -37,10 +37,7 @@ function hashOfValue(file: string, value: unknown): string {
 }
 
 function hashOfFile(file: string): string {
-  try {
-    return contentHash(readFileSync(file, "utf8"));
-  } catch {
-    // The file has gone since it was loaded.
-    return "";
-  }
+  const text = textIfReadable(file);
+  // The file may have gone since it was loaded.
+  return text === undefined ? "" : contentHash(text);
 }

@@ -2,9 +2,10 @@
  * Explains why an import in the app fails, and names the file that contains the import. Node's own error comes from the
  * loader and only has a text. Reads that file to find the line, and the project's aliases; decides nothing.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { type CompilerOptions, optionsOf } from "../../compile/text/tsconfig.ts";
+import { textIfReadable } from "../../system/files.ts";
 
 export interface MissingModule {
   readonly message: string;
@@ -90,13 +91,7 @@ function missingFile(wanted: string, from: string): MissingModule {
  */
 function locate(from: string, name: string): string {
   const shown = relative(process.cwd(), from) || from;
-  try {
-    const quoted = new RegExp(`["'](?:[^"']*/)?${name.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}["'/]`);
-    const line = readFileSync(from, "utf8")
-      .split("\n")
-      .findIndex((text) => quoted.test(text));
-    return line < 0 ? shown : `${shown}:${line + 1}`;
-  } catch {
-    return shown;
-  }
+  const quoted = new RegExp(`["'](?:[^"']*/)?${RegExp.escape(name)}["'/]`);
+  const line = (textIfReadable(from) ?? "").split("\n").findIndex((text) => quoted.test(text));
+  return line < 0 ? shown : `${shown}:${line + 1}`;
 }

@@ -36,12 +36,7 @@ export class ConnectionNotes {
   stranger(note: Note): void {
     // A stranger can send any text as a code.
     const kind = Object.hasOwn(errorCodes, note.code ?? "") ? note.code! : "";
-    let rare = this.#rare.get(kind);
-    if (rare === undefined) {
-      rare = rareNotes(this.#onNote, { maxIntervalMs });
-      this.#rare.set(kind, rare);
-    }
-    rare(note);
+    this.#rare.getOrInsertComputed(kind, () => rareNotes(this.#onNote, { maxIntervalMs }))(note);
   }
 }
 

@@ -177,11 +177,9 @@ export class TurnStopwatch implements TurnWatch {
     this.slowTurns++;
     const handler = nameOf(this.#service, this.#method);
     const group = nameOf(this.#group, this.#method);
-    let note = this.#notes.get(group);
-    if (note === undefined) {
-      note = rareNotes((rare) => this.#options.onNote(rare), { intervalMs: noteIntervalMs });
-      this.#notes.set(group, note);
-    }
+    const note = this.#notes.getOrInsertComputed(group, () =>
+      rareNotes((rare) => this.#options.onNote(rare), { intervalMs: noteIntervalMs }),
+    );
     // Call `onNote` later: a turn is still on the stack, and the callback may do anything.
     const ms = Math.round(tookMs);
     if (this.lately.length === maxRecent) this.lately.shift();
