@@ -9,22 +9,23 @@
 import type { MaceKenError } from "../base/error.ts";
 import { answersName } from "../log/disk/file-names.ts";
 import {
-  type AnswersObject,
   answersObjectOf,
   beforeGroup,
   chunkPrefix,
-  type LogPiece,
   logPieceOf,
-  type Moment,
-  type SnapshotObject,
   snapshotObjectOf,
-  type SortedChunk,
   sortedChunkOf,
   turnOfChunk,
+  sortedLabel,
+  type AnswersObject,
+  type LogPiece,
+  type Moment,
+  type SnapshotObject,
+  type SortedChunk,
 } from "./archive-names.ts";
 import { archiveDamaged, type ObjectStore, objectMissing, type StoredObject } from "./object-store.ts";
 import { readSnapshotObject, type SnapshotContent } from "./snapshot-copy.ts";
-import { type ArchivedSorted, assembleSorted, chunksByLabel } from "./sorted-chunks.ts";
+import { assembleSorted, type ArchivedSorted } from "./sorted-chunks.ts";
 
 // ---- What a folder has. A node uploads an object after those that it needs, so a reader lists snapshots first, then the
 // log, and files last. All listings throw MK_ARCHIVE_UNAVAILABLE.
@@ -47,7 +48,11 @@ export interface FileListing {
 
 export async function listFiles(store: ObjectStore, folder: string): Promise<FileListing> {
   const answers = (await store.list(folder, "answers-")).map(answersObjectOf);
-  return { folder, answers, sorted: chunksByLabel((await store.list(folder, "sorted-")).map(sortedChunkOf)) };
+  return {
+    folder,
+    answers,
+    sorted: Map.groupBy((await store.list(folder, "sorted-")).map(sortedChunkOf), sortedLabel),
+  };
 }
 
 // ---- The log

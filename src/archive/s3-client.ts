@@ -100,8 +100,7 @@ export class BoundedRequest {
   readonly #controller = new AbortController();
   readonly #timer: NodeJS.Timeout;
   readonly #maxPauseMs: number;
-  readonly #failed: Promise<never>;
-  #fail: (error: Error) => void = () => {};
+  readonly #failed = Promise.withResolvers<never>();
   /** True if the request timed out or was cut off. The client does not retry these failures itself. */
   #mayRepeat = false;
 
@@ -117,7 +116,7 @@ export class BoundedRequest {
     for (let at = 0; ; at++) {
       const request = new BoundedRequest(timeoutsMs[at]! + Math.floor(sentBytes / stepBytes) * 1_000);
       try {
-        return await Promise.race([action(request), request.#failed]);
+        return await Promise.race([action(request), request.#failed.promise]);
       } catch (error) {
         if (!request.#mayRepeat || at === timeoutsMs.length - 1) throw error;
       } finally {
@@ -128,9 +127,6 @@ export class BoundedRequest {
 
   private constructor(ms: number) {
     this.#maxPauseMs = 0.9 * ms;
-    this.#failed = new Promise((_, reject) => {
-      this.#fail = reject;
-    });
     this.#timer = setTimeout(() => this.#end(`the store has not answered for ${ms / 1_000} s`, true), ms);
   }
 
@@ -195,7 +191,7 @@ export class BoundedRequest {
     const error = new Error(why);
     if (this.#controller.signal.aborted) return error;
     this.#mayRepeat = mayRepeat;
-    this.#fail(error);
+    this.#failed.reject(error);
     this.#controller.abort();
     return error;
   }

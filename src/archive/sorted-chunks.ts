@@ -1,7 +1,7 @@
 /** Puts the sorted files in a folder of the archive together from the names of their chunks, and checks their blocks. */
 import type { Disk } from "../log/disk/disk.ts";
 import { type SortedCheckSteps, sortedCheckSteps } from "../log/reading/sorted-damage.ts";
-import { type SortedChunk, sortedIdOf, sortedLabel } from "./archive-names.ts";
+import { sortedIdOf, type SortedChunk } from "./archive-names.ts";
 
 export interface ArchivedSorted {
   /** The chunks from the file's beginning on, as far as they have no gap. */
@@ -9,17 +9,6 @@ export interface ArchivedSorted {
   /** The size of these chunks. */
   bytes: number;
   isComplete: boolean;
-}
-
-/** Returns the chunks of each file by its label, which consists of number and salt (`sortedLabel`). */
-export function chunksByLabel(chunks: readonly SortedChunk[]): Map<string, SortedChunk[]> {
-  const files = new Map<string, SortedChunk[]>();
-  for (const chunk of chunks) {
-    const own = files.get(sortedLabel(chunk)) ?? [];
-    files.set(sortedLabel(chunk), own);
-    own.push(chunk);
-  }
-  return files;
 }
 
 /**

@@ -123,9 +123,7 @@ export class SortedUploads {
   }
 
   #uploadOf({ label }: LocalSorted): Upload {
-    const upload = this.#uploads.get(label) ?? { ...assembleSorted(), isNew: false, isChecked: false };
-    this.#uploads.set(label, upload);
-    return upload;
+    return this.#uploads.getOrInsertComputed(label, () => ({ ...assembleSorted(), isNew: false, isChecked: false }));
   }
 
   /** Returns whether the file has more chunks. */

@@ -36,13 +36,12 @@ export const leaseMs = 1_000;
  */
 const firstLeaseMs = 5_000;
 export const pollMs = 50;
-const queryTimeoutMs = 10_000;
 
 /** Returns the id of a node's log in this database. Creates the log's row and the tables if they are missing. */
 export async function findLogId(session: DatabaseSession, url: LogUrl, node: string): Promise<string> {
   const find = async (): Promise<Row | undefined> => {
     const text = "SELECT format, id FROM maceken_nodes WHERE node = $1";
-    return (await session.query(text, [node], queryTimeoutMs)).rows[0];
+    return (await session.query(text, [node])).rows[0];
   };
   let row: Row | undefined;
   try {
@@ -51,12 +50,12 @@ export async function findLogId(session: DatabaseSession, url: LogUrl, node: str
     if (errorStateOf(error) !== "42P01") throw tableError(error, url);
     // Two nodes may start at once, and then one of them fails with a name that the other has just taken.
     for (let tries = 2; tries > 0; tries--)
-      await session.query(logTables, [], queryTimeoutMs).catch((failure: unknown) => {
+      await session.query(logTables).catch((failure: unknown) => {
         if (tries === 1) throw tableError(failure, url);
       });
   }
   const text = "INSERT INTO maceken_nodes (node, format) VALUES ($1, $2) ON CONFLICT DO NOTHING";
-  if (row === undefined) await session.query(text, [node, tablesFormat], queryTimeoutMs);
+  if (row === undefined) await session.query(text, [node, tablesFormat]);
   row ??= (await find())!;
   if (row["format"] === tablesFormat) return row["id"] as string;
   throw new MaceKenError(
@@ -135,7 +134,7 @@ export class OwnerWatch {
     const { ports } = this.#url;
     const beginMs = ports.nowMs();
     const beginAt = readBoth(ports);
-    const row = (await session.query(this.#pollQuery, [this.#node], queryTimeoutMs, "maceken_look")).rows[0]!;
+    const row = (await session.query(this.#pollQuery, [this.#node], undefined, "maceken_look")).rows[0]!;
     const epoch = Number(row["epoch"]);
     const seq = Number(row["seq"]);
     const beat = String(row["beat"]);
@@ -185,7 +184,7 @@ export class OwnerWatch {
     this.#claimedAs = free;
     const sentAt = readBoth(this.#url.ports);
     const values = [this.#node, epoch, seq, beat, this.own, firstLeaseMs];
-    const { rows, isCertain } = await session.write(this.#claimQuery, values, queryTimeoutMs);
+    const { rows, isCertain } = await session.write(this.#claimQuery, values);
     const [taken] = rows;
     if (taken === undefined || !isCertain) return undefined;
     const claimed = { epoch: Number(taken["epoch"]), seq: Number(taken["seq"]) };
@@ -215,7 +214,7 @@ export async function claimLog(
 /** Returns the node's row, or undefined if it or the tables do not exist yet. */
 export async function rowOfLog(session: DatabaseSession, node: string): Promise<Row | undefined> {
   try {
-    return (await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node], queryTimeoutMs)).rows[0];
+    return (await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node])).rows[0];
   } catch (error) {
     if (errorStateOf(error) === "42P01") return undefined;
     throw error;
@@ -224,11 +223,7 @@ export async function rowOfLog(session: DatabaseSession, node: string): Promise<
 
 /** Records a clean stop, so that the next owner need not wait for the lease. */
 export async function releaseLog(session: DatabaseSession, { node, owner }: Claimed): Promise<void> {
-  await session.query(
-    "UPDATE maceken_nodes SET beat = -1 WHERE node = $1 AND owner = $2",
-    [node, owner],
-    queryTimeoutMs,
-  );
+  await session.query("UPDATE maceken_nodes SET beat = -1 WHERE node = $1 AND owner = $2", [node, owner]);
 }
 
 /**
@@ -239,11 +234,7 @@ export const noteSetBack = "UPDATE maceken_nodes SET lost = seq + 1 WHERE node =
 
 /** Allows the node to continue from the commits that the database still has. */
 export async function acceptLoss(session: DatabaseSession, { node, owner }: Claimed): Promise<void> {
-  await session.query(
-    "UPDATE maceken_nodes SET lost = 0 WHERE node = $1 AND owner = $2",
-    [node, owner],
-    queryTimeoutMs,
-  );
+  await session.query("UPDATE maceken_nodes SET lost = 0 WHERE node = $1 AND owner = $2", [node, owner]);
 }
 
 export function rolledBack(node: string, { shown }: LogUrl): MaceKenError {

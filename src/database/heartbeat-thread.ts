@@ -118,7 +118,6 @@ parentPort.on("message", (message) => {
 })();
 `;
 
-const notifyTimeoutMs = 10_000;
 /**
  * The main thread waits at most this long for a crash note to be written. After a timeout it writes none for `pauseMs`.
  */
@@ -161,7 +160,7 @@ export interface HeartbeatEvents {
  * Asks the owner for its log. The notification may be lost. `at` is the address of the asking process, if it has one.
  */
 export async function askOwner(session: DatabaseSession, owner: string, by: string, at?: object): Promise<void> {
-  await session.query("SELECT pg_notify('maceken', $1)", [JSON.stringify({ to: owner, by, at })], notifyTimeoutMs);
+  await session.query("SELECT pg_notify('maceken', $1)", [JSON.stringify({ to: owner, by, at })]);
 }
 
 type ThreadMessage =

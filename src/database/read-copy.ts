@@ -28,7 +28,6 @@ export interface ReadCopyOptions {
   readonly onFetched?: OnFetched | undefined;
 }
 
-const queryTimeoutMs = 10_000;
 const beginReading = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
 /**
@@ -59,7 +58,7 @@ async function copyUnless(
     const directory = makeTemporaryDirectory(tmpdir(), node);
     const remove = (): void => rmSync(directory, { recursive: true, force: true });
     try {
-      await session.query(beginReading, [], queryTimeoutMs);
+      await session.query(beginReading);
       await options.inSnapshot?.(session);
       await layOut(session, node, directory, options);
       return { directory, remove };
@@ -80,9 +79,9 @@ export function copiesAtOneInstant(
   onFetched: OnFetched,
 ): Promise<{ readonly directories: readonly string[]; remove(): void } | undefined> {
   return withSession(parseLogUrl(text), 0, async (session) => {
-    await session.query(beginReading, [], queryTimeoutMs);
+    await session.query(beginReading);
     const query = "SELECT FROM maceken_files WHERE node = ANY($1) AND name LIKE 'sorted-%' LIMIT 1";
-    if ((await session.query(query, [nodes], queryTimeoutMs)).count === 0) return undefined;
+    if ((await session.query(query, [nodes])).count === 0) return undefined;
     const parent = makeTemporaryDirectory(tmpdir(), nodes[0]!);
     const remove = (): void => rmSync(parent, { recursive: true, force: true });
     try {
@@ -117,7 +116,7 @@ export interface LogOwner {
 /** Returns the owner of each of these nodes that has a log, without copying any files. Errors: those of a start. */
 export async function ownersOfLogs(text: string, nodes: readonly string[]): Promise<Map<string, LogOwner>> {
   const query = "SELECT node, id, owner, beat, epoch, seq FROM maceken_nodes WHERE node = ANY($1)";
-  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], queryTimeoutMs));
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes]));
   const owners = new Map<string, LogOwner>();
   for (const { node, id, owner, beat, epoch, seq } of rows)
     owners.set(node as string, {

@@ -14,6 +14,7 @@ import type { DatabaseClient, DatabasePorts } from "./ports.ts";
 import { plainly, setUp } from "./settings.ts";
 
 const connectMs = 2_000;
+const usualTimeoutMs = 10_000;
 /** How long to wait for other servers once there is a primary. */
 const otherServersMs = 100;
 /**
@@ -94,8 +95,7 @@ export class DatabaseSession {
     const primaries: DatabaseSession[] = [];
     let isChosen = false;
     let failure: unknown;
-    let found = (): void => {};
-    const first = new Promise<void>((resolve) => (found = resolve));
+    const { promise: first, resolve: found } = Promise.withResolvers<void>();
     const asked = url.servers.map(async (server) => {
       let session: DatabaseSession | undefined;
       try {
@@ -211,7 +211,7 @@ export class DatabaseSession {
    * Runs a statement that changes something, and reports whether it is durable. The commit may be on one machine only
    * if the server has warned, or if its settings have changed during a long wait.
    */
-  async write(text: string, values: unknown[], timeoutMs: number, name?: string): Promise<Written> {
+  async write(text: string, values: unknown[], timeoutMs = usualTimeoutMs, name?: string): Promise<Written> {
     const sentMs = this.ports.nowMs();
     const { rows, count } = await this.query(text, values, timeoutMs, name);
     if (this.#isWarned) return { rows, count, isCertain: false };
@@ -225,7 +225,7 @@ export class DatabaseSession {
    * Runs a statement, and rejects after `timeoutMs` of silence, or sooner if the server is lost. The statement's outcome
    * is unknown then. If the text has several statements, the result is that of the last.
    */
-  async query(text: string, values: unknown[], timeoutMs: number, name?: string): Promise<QueryAnswer> {
+  async query(text: string, values: unknown[] = [], timeoutMs = usualTimeoutMs, name?: string): Promise<QueryAnswer> {
     this.#isWarned = false;
     let cancel = (): void => {};
     const late = new Promise<never>((_, reject) => {

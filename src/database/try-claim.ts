@@ -3,14 +3,11 @@ import { oneCopy, OwnerWatch, rowOfLog, withSession } from "./claim.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { isCareful } from "./tables.ts";
 
-const queryTimeoutMs = 10_000;
-
 /** Returns the names of the log's files. Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, MK_USAGE, MK_DATABASE_UNAVAILABLE. */
 export async function tryClaim(text: string, node: string): Promise<string[]> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
-    const ask = async (statement: string, ...values: string[]) =>
-      (await session.query(statement, values, queryTimeoutMs)).rows;
+    const ask = async (statement: string, ...values: string[]) => (await session.query(statement, values)).rows;
     // A claim is refused while the database would acknowledge a commit that is not on all required disks.
     const [server] = await ask(`SELECT ${isCareful(url.needsReplica)} AS is_careful`);
     if (server!["is_careful"] !== true) throw oneCopy(url);
@@ -26,6 +23,6 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
  */
 export async function hasLostCommits(text: string, nodes: readonly string[]): Promise<boolean> {
   const query = "SELECT 1 FROM maceken_nodes WHERE node = ANY($1) AND lost > 0";
-  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], queryTimeoutMs));
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes]));
   return rows.length > 0;
 }

@@ -34,7 +34,6 @@ const firstPieces = 32;
 const maxPieces = 4096;
 /** An answer ends with the piece that reaches this size. Pieces have 256 KiB at most. */
 const portionBytes = 4 * 1024 * 1024;
-const queryTimeoutMs = 10_000;
 /** This bound is higher than the number of pieces in any commit. */
 const maxParts = 2 ** 31 - 1;
 
@@ -133,10 +132,10 @@ export class FileCopy implements LaidOut {
   }
 
   #ask(session: DatabaseSession, reused: Map<string, number>, values: unknown[]): Promise<QueryAnswer> {
-    if (this.#options.skipsSorted === true) return session.query(piecesWithoutSorted, values, queryTimeoutMs);
+    if (this.#options.skipsSorted === true) return session.query(piecesWithoutSorted, values);
     for (const [file, seq] of reused) if (seq < Number(this.#last[0])) reused.delete(file);
-    if (reused.size === 0) return session.query(allPieces, values, queryTimeoutMs, "maceken_pieces");
-    return session.query(piecesNotReused, [...values, JSON.stringify(Object.fromEntries(reused))], queryTimeoutMs);
+    if (reused.size === 0) return session.query(allPieces, values, undefined, "maceken_pieces");
+    return session.query(piecesNotReused, [...values, JSON.stringify(Object.fromEntries(reused))]);
   }
 
   /** Call this when the state in memory has caught up with the files. Errors: MK_DIRECTORY_UNUSABLE. */
@@ -237,7 +236,7 @@ async function findReusable(session: DatabaseSession, node: string, directory: s
   );
   if (names.length === 0) return [];
   const ask = async (text: string, ...values: unknown[]): Promise<readonly Row[]> =>
-    (await session.query(text, [node, ...values], queryTimeoutMs)).rows;
+    (await session.query(text, [node, ...values])).rows;
   const ids = await ask("SELECT name, file FROM maceken_files WHERE node = $1 AND name = ANY($2::text[])", names);
   const reusablePart = async (name: string, file: string): Promise<ReusableFile | undefined> => {
     const path = pathIn(directory, name);

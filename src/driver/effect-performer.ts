@@ -9,21 +9,16 @@ import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
 import type { ForwardedRequests } from "./forwarded-requests.ts";
-import type { DrivenNode, DriverPorts, Ownership, Scheduled } from "./ports.ts";
+import type { DriverPorts, Ownership, Scheduled, DriverLoop } from "./ports.ts";
 import type { SortedEffects } from "./sorted-effects.ts";
 
 const defaultMaxAlarmMs = 10_000;
 const blockReadRetryMs = 1_000;
 
 /** What the performer needs of the event loop (driver.ts). */
-export interface PerformerLoop {
-  node(): DrivenNode;
-  hasFailed(): boolean;
+export interface PerformerLoop extends DriverLoop {
   /** Adds an input that the loop feeds after the present effects. */
   queue(input: KernelInput): void;
-  step(input: KernelInput): void;
-  /** Runs an action whose error ends the node. Does nothing if the node has ended. */
-  orFail(action: () => void): void;
   answer(request: number, outcome: Outcome<unknown>): void;
   /** Called when a block of an outbox is gone, which may make a snapshot worthwhile. */
   droppedBlock(): void;

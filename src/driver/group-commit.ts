@@ -2,8 +2,7 @@
  * The driver's side of group commit: whether a group of records stays open for more turns, and when an idle log gets its
  * mark. log/writing/turn-log.ts writes and syncs the groups.
  */
-import type { TurnLog } from "../log/writing/turn-log.ts";
-import type { Scheduled, Scheduler } from "./ports.ts";
+import type { Scheduled, DriverLoop } from "./ports.ts";
 
 /** When the log has been idle for about this long, a frame is written to it that says which turns are durable. */
 const markAfterIdleMs = 10;
@@ -22,14 +21,9 @@ export function isLongRead(frames: readonly Uint8Array[]): boolean {
   return bytes >= shortReadBytes;
 }
 
-export interface GroupCommitPorts {
-  readonly scheduler: Scheduler;
-  /** Null in a node without durability. */
-  log(): TurnLog | null;
+export interface GroupCommitPorts extends DriverLoop {
   /** Has `flush` called at the end of this round of the event loop. */
   queueRound(): void;
-  /** Runs an action whose error ends the node. Does nothing if the node has ended. */
-  orFail(action: () => void): void;
 }
 
 export class GroupCommit {
@@ -42,20 +36,20 @@ export class GroupCommit {
 
   /** Whether records are pending whose sync could begin now. */
   get hasOpenGroup(): boolean {
-    const log = this.#ports.log();
+    const { log } = this.#ports.node();
     return log !== null && !log.isSyncing && log.pendingBytes > 0;
   }
 
   /** `mayBlock`: the sync may run on this thread. */
   flush(mayBlock: boolean): void {
-    const log = this.#ports.log();
+    const { log } = this.#ports.node();
     if (log === null || log.pendingBytes === 0) return;
     this.#ports.orFail(() => log.flush(mayBlock));
   }
 
   /** Keeps the group open until the end of the round, unless the log wants to begin its sync now. */
   flushLater(): void {
-    const log = this.#ports.log();
+    const { log } = this.#ports.node();
     if (log === null) return;
     if (log.shouldBeginGroup()) this.flush(false);
     this.#ports.queueRound();
@@ -71,7 +65,7 @@ export class GroupCommit {
   }
 
   #mark(): void {
-    const log = this.#ports.log();
+    const { log } = this.#ports.node();
     if (log === null) return;
     if (log.idle) log.markDurable();
     else this.markWhenIdle();

@@ -2,21 +2,16 @@
  * Decides when the names of properties that nothing uses any more are removed from the log (heap/objects/unused-names.ts). That
  * takes a snapshot, a search through the sleeping keys, and, if there are such names, a second snapshot.
  */
-import { type Kernel, NameSearch } from "../kernel/kernel.ts";
-import type { Scheduler } from "./ports.ts";
+import { NameSearch } from "../kernel/kernel.ts";
+import type { DriverLoop } from "./ports.ts";
 
 /** The snapshots that a node takes anyway are followed by a search at most this often. */
 const intervalMs = 3_600_000;
 const pauseMs = 1;
 
-export interface NamePurgePorts {
-  readonly scheduler: Scheduler;
-  kernel(): Kernel;
-  hasFailed(): boolean;
+export interface NamePurgePorts extends DriverLoop {
   /** Takes a snapshot that begins after this call. */
   snapshot(done: () => void): void;
-  /** Runs an action whose error ends the node. */
-  orFail(action: () => void): void;
 }
 
 export class NamePurge {
@@ -36,12 +31,12 @@ export class NamePurge {
   }
 
   #begin(): void {
-    const { kernel, snapshot } = this.#ports;
+    const { node, snapshot } = this.#ports;
     const removeNames = (): void => {
-      if (kernel().view.heap.shapes.unused.blanks.size > 0) snapshot(() => this.#end());
+      if (node().kernel.view.heap.shapes.unused.blanks.size > 0) snapshot(() => this.#end());
       else this.#end();
     };
-    NameSearch.clearMarks(kernel());
+    NameSearch.clearMarks(node().kernel);
     snapshot(() => this.#search(removeNames));
   }
 
@@ -61,8 +56,8 @@ export class NamePurge {
   }
 
   #search(done: () => void): void {
-    const { scheduler, kernel, hasFailed, orFail } = this.#ports;
-    const search = hasFailed() ? undefined : NameSearch.begin(kernel());
+    const { scheduler, node, hasFailed, orFail } = this.#ports;
+    const search = hasFailed() ? undefined : NameSearch.begin(node().kernel);
     if (search === undefined) return done();
     const slice = (): void => {
       let goesOn = false;

@@ -8,7 +8,7 @@ import type { Kernel, KernelSnapshot } from "../kernel/kernel.ts";
 import { isBehind, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { SnapshotWriter } from "../log/writing/snapshot-writer.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
-import type { Scheduler } from "./ports.ts";
+import type { DriverLoop } from "./ports.ts";
 
 /** How long slices are written before a pause, and the length of the pause. */
 const workMs = 1;
@@ -23,19 +23,12 @@ const maxSpilledBlocks = 128;
  */
 const patchTimeoutMs = 10_000;
 
-export interface SnapshotTakingPorts {
+export interface SnapshotTakingPorts extends DriverLoop {
   readonly kernel: Kernel;
   readonly log: TurnLog;
-  readonly scheduler: Scheduler;
   readonly policy: SnapshotPolicy;
   readonly omitsUnusedNames: boolean;
-  /** Steps the kernel with the input "spillMessages". */
-  spillMessages(): void;
-  /** Steps the kernel with the input "tick". */
-  tick(): void;
   isStopped(): boolean;
-  /** Runs an action whose error ends the node. */
-  orFail(action: () => void): void;
   /** Called when the snapshot has ended. `error` is null if it is durable, or was given up because of `isStopped`. */
   done(error: MaceKenError | null): void;
 }
@@ -71,7 +64,7 @@ export class SnapshotTaking {
   }
 
   #spillMessages(): void {
-    this.#ports.spillMessages();
+    this.#ports.step({ kind: "spillMessages" });
     this.#spilledBlocks++;
     if (this.#ports.kernel.view.hasMessagesToSpill && this.#spilledBlocks < maxSpilledBlocks)
       this.#ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
@@ -124,7 +117,7 @@ export class SnapshotTaking {
 
   /** Asks for the turn that logs untracked writes, and checks again after a pause. */
   #awaitPatch(): void {
-    const { kernel, scheduler, tick } = this.#ports;
+    const { kernel, scheduler, step } = this.#ports;
     this.#waiting ??= { sinceMs: scheduler.nowMs(), tickedAtTurn: -1 };
     const waiting = this.#waiting;
     if (scheduler.nowMs() - waiting.sinceMs > patchTimeoutMs) {
@@ -133,7 +126,7 @@ export class SnapshotTaking {
     }
     if (waiting.tickedAtTurn !== kernel.view.executed) {
       waiting.tickedAtTurn = kernel.view.executed;
-      tick();
+      step({ kind: "tick" });
     }
     if (!this.#ports.isStopped()) this.#pause();
   }

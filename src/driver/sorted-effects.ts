@@ -5,10 +5,9 @@
  * log.
  */
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../base/sorted-files.ts";
-import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import type { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { JobPriority, SortedJobResult, SortedJobs } from "../log/writing/sorted-jobs.ts";
-import type { Scheduler } from "./ports.ts";
+import type { DriverLoop } from "./ports.ts";
 
 /**
  * A slice lasts half as long as the other work since the last one, within these bounds. So merges get a third of a busy
@@ -19,16 +18,12 @@ const maxSliceMs = 20;
 /** The pause between two slices of a long merge. */
 const pauseMs = 1;
 
-export interface SortedEffectsPorts {
-  readonly scheduler: Scheduler;
+export interface SortedEffectsPorts extends Pick<DriverLoop, "scheduler" | "step" | "orFail"> {
   readonly reader: SortedFiles;
   /** The writes and merges of the present log, which is opened again after a hand-over that has failed. */
   jobs(): SortedJobs;
   /** Whether another process is reading the directory. */
   keepsFiles(): boolean;
-  step(input: KernelInput): void;
-  /** Runs an action whose error ends the node. Does nothing if the node has ended. */
-  orFail(action: () => void): void;
 }
 
 export class SortedEffects {

@@ -7,7 +7,7 @@ import { isDamage } from "../base/sorted-files.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import { countIdempotencyKeys } from "../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane, type NodeState } from "../turn/state/node-state.ts";
-import { merged } from "./state/merged.ts";
+import { merged, maxOf } from "./state/merged.ts";
 import { countLetters } from "../turn/sorted/letter-entries.ts";
 
 export type KeptCounts = Readonly<
@@ -100,6 +100,5 @@ function exists({ state, keys }: KernelView, owner: string): boolean {
 }
 
 export function mergeKept(parts: readonly KeptCopies[]): KeptCopies {
-  const maxOf = (values: number[]): number => Math.max(...values);
   return merged(parts, { lastAnswerAt: maxOf, keepAnswersMs: maxOf });
 }

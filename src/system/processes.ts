@@ -1,6 +1,7 @@
 /** Where Linux, macOS and Windows differ in what they tell about processes. */
-import { readFileSync, readlinkSync, statSync } from "node:fs";
+import { readlinkSync, statSync } from "node:fs";
 import { wallMs } from "../base/timers-node.ts";
+import { textIfReadable } from "./files.ts";
 
 /** `ps` gives the age of a process in whole seconds, and some file systems round their times to two. */
 const ageToleranceMs = 5_000;
@@ -39,7 +40,7 @@ export function writerMayBeAlive(pid: number, path: string): boolean {
 
 /** What has stopped the process; undefined if it is not stopped. Only Linux tells this without a further process. */
 export function whatStopped(pid: number | undefined): "signal" | "debugger" | undefined {
-  const [, state] = /^State:\s+([Tt])/m.exec(readProc(`${pid}/status`) ?? "") ?? [];
+  const [, state] = /^State:\s+([Tt])/m.exec(textIfReadable(`/proc/${pid}/status`) ?? "") ?? [];
   if (state === undefined) return undefined;
   return state === "T" ? "signal" : "debugger";
 }
@@ -60,13 +61,13 @@ export function hasProcessRoots(): boolean {
 
 /** A name for the time since the machine last booted. Only Linux provides one, and not to every process. */
 export function bootId(): string | undefined {
-  return readProc("sys/kernel/random/boot_id")?.trim() || undefined;
+  return textIfReadable("/proc/sys/kernel/random/boot_id")?.trim() || undefined;
 }
 
 /** How many files this process may open. Node has already raised the limit as far as allowed. Infinity if there is none. */
 export function openFilesLimit(): number {
   if (process.platform === "win32") return Infinity;
-  const limits = readProc("self/limits");
+  const limits = textIfReadable("/proc/self/limits");
   if (limits !== undefined) return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity);
   // Node's diagnostic report has the limit. It would also look up the name of every open socket, which can block for long.
   const report = process.report as typeof process.report & { excludeNetwork: boolean };
@@ -89,12 +90,4 @@ export function canPassSockets(): boolean {
  */
 export function isCodeOfKill(code: number): boolean {
   return code === 1 || code === 0xffffffff;
-}
-
-function readProc(path: string): string | undefined {
-  try {
-    return readFileSync(`/proc/${path}`, "latin1");
-  } catch {
-    return undefined;
-  }
 }

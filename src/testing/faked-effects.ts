@@ -137,12 +137,7 @@ export class FakedEffects {
         return fail(error);
       }
     }
-    let runner = this.#runners.get(process);
-    if (runner === undefined) {
-      runner = this.#runnerOf(process);
-      this.#runners.set(process, runner);
-    }
-    runner.run(request);
+    this.#runners.getOrInsertComputed(process, () => this.#runnerOf(process)).run(request);
     this.#ports.yield();
   }
 

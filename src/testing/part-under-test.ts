@@ -315,12 +315,7 @@ export class PartUnderTest {
 
   /** The part must be running. */
   async fetch(request: Request): Promise<Response> {
-    const process = this.machine.process!;
-    let edge = this.#edges.get(process);
-    if (edge === undefined) {
-      edge = this.#edgeOf(process);
-      this.#edges.set(process, edge);
-    }
+    const edge = this.#edges.getOrInsertComputed(this.machine.process!, (process) => this.#edgeOf(process));
     return (await edge.load()).fetch(request);
   }
 

@@ -20,7 +20,6 @@ interface RemoteFile {
   bytes: Uint8Array;
 }
 
-const queryTimeoutMs = 10_000;
 /** The thread has its own timeouts. This one is for a thread that was ended from outside. */
 const answerTimeoutMs = 600_000;
 /** A read that continues the last range fetches twice as much, so a scan needs few queries. */
@@ -68,12 +67,12 @@ class DatabaseFiles implements RemoteFiles {
    * Errors: those of the database.
    */
   static async open(session: DatabaseSession, url: string, node: string): Promise<DatabaseFiles | undefined> {
-    const { rows } = await session.query(sizesOfFiles, [node], queryTimeoutMs);
+    const { rows } = await session.query(sizesOfFiles, [node]);
     if (rows.length === 0) return undefined;
     const files = new Map<string, RemoteFile>();
     for (const { name, file, size } of rows)
       files.set(name as string, { id: file as string, sizeBytes: Number(size), position: 0, bytes: new Uint8Array(0) });
-    const exported = await session.query("SELECT pg_export_snapshot() AS snapshot", [], queryTimeoutMs);
+    const exported = await session.query("SELECT pg_export_snapshot() AS snapshot");
     const opened = new DatabaseFiles(files, { url, node, snapshot: exported.rows[0]!["snapshot"] as string });
     await opened.#started;
     opened.#thread.unref();

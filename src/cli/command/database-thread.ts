@@ -28,7 +28,6 @@ export interface RangeRequest {
 /** The bytes, or why they could not be read. */
 export type RangeAnswer = Uint8Array | string;
 
-const queryTimeoutMs = 10_000;
 const range = `SELECT substring(bytes FROM greatest($3::bigint - position, 0)::int + 1 FOR ($4::bigint - greatest($3::bigint, position))::int) AS bytes
   FROM maceken_pieces WHERE node = $1 AND file = $2 AND seq BETWEEN ${commitAt("$3::bigint")} AND ${commitAt("$4::bigint")}
     AND position < $4::bigint AND position + length(bytes) > $3::bigint ORDER BY seq, part`;
@@ -42,10 +41,10 @@ process.on("exit", () => {
 const session = await DatabaseSession.open(parseLogUrl(url), "maceken");
 const begin = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT '${snapshot}'`;
 // The command may work for a long time between two reads.
-await session.query(`${begin}; SET LOCAL idle_in_transaction_session_timeout = 0`, [], queryTimeoutMs);
+await session.query(`${begin}; SET LOCAL idle_in_transaction_session_timeout = 0`);
 
 async function read({ file, position, length }: RangeRequest): Promise<RangeAnswer> {
-  const { rows } = await session.query(range, [node, file, position, position + length], queryTimeoutMs);
+  const { rows } = await session.query(range, [node, file, position, position + length]);
   // A small Buffer is a view of a pool, all of which would be sent.
   return new Uint8Array(Buffer.concat(rows.map(({ bytes }) => bytes as Buffer)));
 }

@@ -25,12 +25,9 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
       });
     }
     const code = error instanceof MaceKenError ? error.code : undefined;
-    const kind = `${effect} ${code}`;
-    let rare = outages.get(kind);
-    if (rare === undefined) {
-      rare = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 });
-      outages.set(kind, rare);
-    }
+    const rare = outages.getOrInsertComputed(`${effect} ${code}`, () =>
+      rareNotes(onNote, { maxIntervalMs: 10 * 60_000 }),
+    );
     rare({
       level: "warn",
       ...(code === undefined ? {} : { code }),

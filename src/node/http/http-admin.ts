@@ -4,8 +4,8 @@
  * data, and POST /ask, which answers the page's questions to those who may see and do everything (admin-access.ts).
  * POST /find and POST /history each answer only one of them, and also to the pages of other nodes.
  */
-import { readFileSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
+import { textIfReadable } from "../../system/files.ts";
 import { allowsOrigin, refusalOf, type AdminAccess, type QuestionRoute } from "./admin-access.ts";
 import { errorAnswer, textAnswer } from "./http-answer.ts";
 import { BodyMemory } from "./http-body.ts";
@@ -197,11 +197,10 @@ function parse(body: Buffer | string): unknown {
 
 /** The build puts the page beside this file. */
 function readPage(): string {
-  try {
-    return readFileSync(new URL("./dashboard.html", import.meta.url), "utf8");
-  } catch {
-    return "<!doctype html><title>MaceKen</title><p>The dashboard is a file of the package maceken. It is missing, because a bundler has packed the code without it: leave maceken out of the bundle.";
-  }
+  return (
+    textIfReadable(new URL("./dashboard.html", import.meta.url)) ??
+    "<!doctype html><title>MaceKen</title><p>The dashboard is a file of the package maceken. It is missing, because a bundler has packed the code without it: leave maceken out of the bundle."
+  );
 }
 
 function wrongMethod({ url, method }: Pick<HttpExchange, "url" | "method">, allow: string): HttpAnswer {

@@ -70,10 +70,10 @@ export class HttpServer {
   readonly #fastPaths: FastPathConnections[] = [];
   readonly #paused: PausedConnections[] = [];
   /**
-   * Set during a handover. `known` resolves with the address where requests are answered, or with undefined if this
+   * Set during a handover. It resolves with the address where requests are answered, or with undefined if this
    * process continues.
    */
-  #successor: { readonly known: Promise<HostPort | undefined>; resolve(at: HostPort | undefined): void } | undefined;
+  #successor: PromiseWithResolvers<HostPort | undefined> | undefined;
   /** The response to the last request that began on a connection. */
   readonly #latest = new WeakMap<Socket, ServerResponse>();
   readonly #failedSockets = new WeakSet<Socket>();
@@ -237,11 +237,7 @@ export class HttpServer {
    * answered.
    */
   pause(): void {
-    if (this.#successor === undefined) {
-      let resolveKnown: (at: HostPort | undefined) => void = () => {};
-      const known = new Promise<HostPort | undefined>((resolve) => (resolveKnown = resolve));
-      this.#successor = { known, resolve: resolveKnown };
-    }
+    this.#successor ??= Promise.withResolvers();
     for (const paused of this.#paused) paused.pause();
   }
 
@@ -325,7 +321,7 @@ export class HttpServer {
     const isHere =
       this.#successor === undefined || (this.#isForwarding && this.#handler.isProbe?.(request.url!) === true);
     if (isHere) return this.#take(request, response, awaitsContinue);
-    void this.#successor!.known.then((at) => {
+    void this.#successor!.promise.then((at) => {
       if (at === undefined) return this.#take(request, response, awaitsContinue);
       if (awaitsContinue) response.writeContinue();
       whenAnswerable(response, () => relay(request, response, at));

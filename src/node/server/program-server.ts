@@ -66,10 +66,8 @@ export class ProgramServer {
   readonly #inherited = new WeakSet<SocketHandle>();
   /** Those of them that wait for their next request as long as `keepAliveTimeout` says. */
   #keptAlive: WeakSet<Socket> | undefined;
-  #onReading = (): void => {};
-  readonly #reading: Promise<void> = new Promise((resolve) => (this.#onReading = resolve));
-  #onHandling = (): void => {};
-  readonly #handling: Promise<void> = new Promise((resolve) => (this.#onHandling = resolve));
+  readonly #reading = Promise.withResolvers<void>();
+  readonly #handling = Promise.withResolvers<void>();
 
   constructor(server: Server) {
     this.server = server;
@@ -136,7 +134,7 @@ export class ProgramServer {
     if (this.#phase !== "starting") return;
     let why = "`serverReady` has not resolved";
     const slow = setTimeout(() => onNote({ level: "warn", message: `requests wait, because ${why}` }), setupMs).unref();
-    void this.#reading.then(() => clearTimeout(slow));
+    void this.#reading.promise.then(() => clearTimeout(slow));
     await ready;
     if (this.#phase !== "starting") return;
     why = "`server` has no handler";
@@ -146,14 +144,14 @@ export class ProgramServer {
   }
 
   #checkHandlers(): void {
-    if (this.hasRequestHandler) this.#onHandling();
+    if (this.hasRequestHandler) this.#handling.resolve();
     else if (this.server.listenerCount("upgrade") === 0) return;
     if (this.#phase !== "starting") return;
     if (!this.hasRequestHandler) this.#postponeRequests();
     const open = countOpenResources();
     this.usualResources = { ...open, sockets: open.sockets - this.#paused.count };
     this.#phase = "serving";
-    this.#onReading();
+    this.#reading.resolve();
     if (!this.#isPaused) this.#paused.resume();
   }
 
@@ -165,7 +163,7 @@ export class ProgramServer {
       request.once("close", () => postponed.delete(pass));
     });
     this.#removeListeners.push(stopIntercepting);
-    void this.#handling.then(() => {
+    void this.#handling.promise.then(() => {
       stopIntercepting();
       for (const pass of postponed) pass();
     });
@@ -176,8 +174,9 @@ export class ProgramServer {
    * that the previous version had a handler for requests, so a listener for WebSockets is probably not all.
    */
   async serving(expectsHandler: boolean): Promise<void> {
-    const handling = expectsHandler && Promise.race([this.#handling, delay(setupMs, undefined, { ref: false })]);
-    await Promise.all([this.#reading, handling]);
+    const handling =
+      expectsHandler && Promise.race([this.#handling.promise, delay(setupMs, undefined, { ref: false })]);
+    await Promise.all([this.#reading.promise, handling]);
   }
 
   /** Accepts a connection that another process has passed on. Returns false if this server no longer listens. */
@@ -259,8 +258,8 @@ export class ProgramServer {
   /** Stops listening. Resolves when the open requests are answered, at the latest after `graceMs`. */
   close(graceMs: number): Promise<void> {
     if (this.#phase === "starting") this.#paused.drop();
-    this.#onReading();
-    this.#onHandling();
+    this.#reading.resolve();
+    this.#handling.resolve();
     this.resume();
     return this.#drain(0, graceMs);
   }

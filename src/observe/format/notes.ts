@@ -51,15 +51,7 @@ export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}
 }
 
 function jsonLine({ level, code, service, message, fields }: Note, now: Date, part: number | undefined): string {
-  const line = {
-    time: now.toISOString(),
-    level,
-    ...(part === undefined ? {} : { part }),
-    ...(code === undefined ? {} : { code }),
-    ...(service === undefined ? {} : { service }),
-    message,
-    ...(fields === undefined ? {} : { fields: plain(fields) }),
-  };
+  const line = { time: now.toISOString(), level, part, code, service, message, fields: fields && plain(fields) };
   return `${visibleText(JSON.stringify(line))}\n`;
 }
 

@@ -13,7 +13,7 @@ import { type DeadLetter, isPausedFor } from "../../turn/state/node-state.ts";
 import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
 import { isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import type { WaitReason } from "../format/wait-reasons.ts";
-import { joinedBy } from "./merged.ts";
+import { joinedBy, maxOf } from "./merged.ts";
 import { countStubsOnDisk } from "../../turn/sorted/letter-entries.ts";
 
 export interface QueueFigures {
@@ -219,12 +219,6 @@ class Tally {
   }
 }
 
-function tallyIn(tallies: Map<string, Tally>, name: string): Tally {
-  const tally = tallies.get(name) ?? new Tally();
-  tallies.set(name, tally);
-  return tally;
-}
-
 /** Every key may be its own owner. At this number, the smaller half of the owners is forgotten (lossy counting). */
 const maxOwners = 4_000;
 
@@ -234,8 +228,8 @@ export class BacklogCount {
   #owners = new Map<string, Tally>();
 
   add(entry: WaitingEntry): void {
-    tallyIn(this.#queues, entry.queue).add(entry);
-    tallyIn(this.#owners, topOfName(entry.service)).add(entry);
+    this.#queues.getOrInsertComputed(entry.queue, () => new Tally()).add(entry);
+    this.#owners.getOrInsertComputed(topOfName(entry.service), () => new Tally()).add(entry);
     if (this.#owners.size < maxOwners) return;
     this.#owners = new Map(this.#largest(maxOwners / 2));
     this.isPartial = true;
@@ -303,10 +297,6 @@ export function mergeBacklogs(reports: readonly BacklogReport[], limit: number):
     inputs: summedWaits(reports.flatMap(({ inputs }) => inputs)),
     lacksInputs: false,
   };
-}
-
-function maxOf(values: number[]): number {
-  return Math.max(...values);
 }
 
 function largestFirst<T extends { readonly count: number }>(rows: T[]): T[] {

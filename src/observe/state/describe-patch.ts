@@ -96,34 +96,19 @@ export class PatchDescriber implements LoaderWatch {
   }
 
   #countAlike(object: object, shape: Shape): number {
-    let alike = this.#alike.get(shape);
-    if (alike === undefined) {
-      alike = { count: 0, one: object };
-      this.#alike.set(shape, alike);
-    }
-    return ++alike.count;
+    return ++this.#alike.getOrInsert(shape, { count: 0, one: object }).count;
   }
 
   #countChanged(object: object, changes: readonly Change[]): void {
-    const kind = kindOf(object);
-    let known = this.changed.get(kind);
-    if (known === undefined) {
-      known = { objects: 0, first: [] };
-      this.changed.set(kind, known);
-    }
+    const known = this.changed.getOrInsert(kindOf(object), { objects: 0, first: [] });
     known.objects++;
     known.first.push(...changes.slice(0, maxPerKind - known.first.length));
   }
 
   entry(collection: object, kind: KeyedOperation, key: unknown): void {
     if (!this.#before.has(collection) || !(collection instanceof Map || collection instanceof Set)) return;
-    let entries = this.#entries.get(collection);
-    if (entries === undefined) {
-      entries = [];
-      this.#entries.set(collection, entries);
-    }
     const map = collection instanceof Map ? collection : undefined;
-    entries.push({
+    this.#entries.getOrInsert(collection, []).push({
       kind,
       key,
       had: map !== undefined ? Map.prototype.has.call(map, key) : Set.prototype.has.call(collection, key),

@@ -29,6 +29,10 @@ export function firstValue<V>(values: V[]): V {
   return values[0]!;
 }
 
+export function maxOf(values: number[]): number {
+  return Math.max(...values);
+}
+
 export function minOf(values: number[]): number {
   return Math.min(...values);
 }
@@ -38,13 +42,5 @@ export function joinedBy<T extends object>(
   keyOf: (entry: T) => string,
   rules?: MergeRules<T>,
 ): (lists: (readonly T[])[]) => T[] {
-  return (lists) => {
-    const alike = new Map<string, T[]>();
-    for (const entry of lists.flat()) {
-      const key = keyOf(entry);
-      if (alike.has(key)) alike.get(key)!.push(entry);
-      else alike.set(key, [entry]);
-    }
-    return Array.from(alike.values(), (entries) => merged(entries, rules));
-  };
+  return (lists) => Array.from(Map.groupBy(lists.flat(), keyOf).values(), (entries) => merged(entries, rules));
 }

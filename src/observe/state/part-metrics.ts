@@ -21,8 +21,7 @@ export function partsMetricsText(node: string, pages: readonly PartPage[]): stri
     for (const line of text.split("\n")) {
       if (line.startsWith("# ")) name = line.split(" ")[2]!;
       if (line === "" || (!hasProcess && ofProcess.test(name))) continue;
-      const family = families.get(name) ?? { head: new Set(), series: [] };
-      families.set(name, family);
+      const family = families.getOrInsert(name, { head: new Set(), series: [] });
       if (line.startsWith("# ")) family.head.add(line);
       else family.series.push(line.replace(/[{ ]/, (at) => (at === "{" ? `{part="${part}",` : `{part="${part}"} `)));
     }

@@ -5,7 +5,7 @@
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
 import type { AwakeReason, StuckKeys } from "../../keys/sleep/falling-asleep.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
-import { joinedBy, merged } from "./merged.ts";
+import { joinedBy, merged, maxOf } from "./merged.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import { estimateSeconds } from "../../keys/pass/pass-progress.ts";
 import type { PassProgress } from "../format/list-state.ts";
@@ -58,9 +58,7 @@ const sharedPaths = new WeakMap<StuckKeys, string>();
 function stuckFigures(sleep: SleepView, reason: AwakeReason, stuck: StuckKeys): StuckFigures {
   const figures = { reason, keys: stuck.count, example: stuck.name };
   if (reason !== "shared") return figures;
-  const path = sharedPaths.get(stuck) ?? sleep.pathOfShared(stuck);
-  sharedPaths.set(stuck, path);
-  return { ...figures, path };
+  return { ...figures, path: sharedPaths.getOrInsertComputed(stuck, () => sleep.pathOfShared(stuck)) };
 }
 
 export function mergeSleepFigures(parts: SleepFigures[]): SleepFigures {
@@ -76,5 +74,5 @@ export function progressOf({ clock }: KernelView, cursor: object, doneCount: num
 
 /** Parts work at the same time. */
 export function mergeProgress(parts: PassProgress[]): PassProgress {
-  return merged(parts, { secondsLeft: (seconds) => Math.max(...seconds) });
+  return merged(parts, { secondsLeft: maxOf });
 }
