@@ -9,23 +9,23 @@
 import type { MaceKenError } from "../base/error.ts";
 import { answersName } from "../log/disk/file-names.ts";
 import {
+  type AnswersObject,
   answersObjectOf,
   beforeGroup,
   chunkPrefix,
-  logPieceOf,
-  snapshotObjectOf,
-  sortedChunkOf,
-  turnOfChunk,
-  sortedLabel,
-  type AnswersObject,
   type LogPiece,
+  logPieceOf,
   type Moment,
   type SnapshotObject,
+  snapshotObjectOf,
   type SortedChunk,
+  sortedChunkOf,
+  sortedLabel,
+  turnOfChunk,
 } from "./archive-names.ts";
 import { archiveDamaged, type ObjectStore, objectMissing, type StoredObject } from "./object-store.ts";
 import { readSnapshotObject, type SnapshotContent } from "./snapshot-copy.ts";
-import { assembleSorted, type ArchivedSorted } from "./sorted-chunks.ts";
+import { type ArchivedSorted, assembleSorted } from "./sorted-chunks.ts";
 
 // ---- What a folder has. A node uploads an object after those that it needs, so a reader lists snapshots first, then the
 // log, and files last. All listings throw MK_ARCHIVE_UNAVAILABLE.

@@ -1,7 +1,7 @@
 /** Puts the sorted files in a folder of the archive together from the names of their chunks, and checks their blocks. */
 import type { Disk } from "../log/disk/disk.ts";
 import { type SortedCheckSteps, sortedCheckSteps } from "../log/reading/sorted-damage.ts";
-import { sortedIdOf, type SortedChunk } from "./archive-names.ts";
+import { type SortedChunk, sortedIdOf } from "./archive-names.ts";
 
 export interface ArchivedSorted {
   /** The chunks from the file's beginning on, as far as they have no gap. */

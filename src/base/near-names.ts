@@ -14,6 +14,11 @@ export function nearestName(given: string, names: Iterable<string>): string | un
   return best !== undefined && best.distance <= Math.max(1, Math.floor(best.name.length / 3)) ? best.name : undefined;
 }
 
+/** The end of a message that suggests a name. Empty if there is none. */
+export function didYouMean(near: string | undefined): string {
+  return near === undefined ? "" : `; did you mean ${near}?`;
+}
+
 /** The maximum number of names that are compared, because a Map may have millions of keys. */
 const maxNames = 10_000;
 

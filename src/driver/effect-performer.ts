@@ -9,7 +9,7 @@ import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
 import type { ForwardedRequests } from "./forwarded-requests.ts";
-import type { DriverPorts, Ownership, Scheduled, DriverLoop } from "./ports.ts";
+import type { DriverLoop, DriverPorts, Ownership, Scheduled } from "./ports.ts";
 import type { SortedEffects } from "./sorted-effects.ts";
 
 const defaultMaxAlarmMs = 10_000;

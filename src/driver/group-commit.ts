@@ -2,7 +2,7 @@
  * The driver's side of group commit: whether a group of records stays open for more turns, and when an idle log gets its
  * mark. log/writing/turn-log.ts writes and syncs the groups.
  */
-import type { Scheduled, DriverLoop } from "./ports.ts";
+import type { DriverLoop, Scheduled } from "./ports.ts";
 
 /** When the log has been idle for about this long, a frame is written to it that says which turns are durable. */
 const markAfterIdleMs = 10;

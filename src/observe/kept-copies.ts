@@ -7,28 +7,10 @@ import { isDamage } from "../base/sorted-files.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import { countIdempotencyKeys } from "../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane, type NodeState } from "../turn/state/node-state.ts";
-import { merged, maxOf } from "./state/merged.ts";
+import { maxOf, merged } from "./state/merged.ts";
 import { countLetters } from "../turn/sorted/letter-entries.ts";
 
-export type KeptCounts = Readonly<
-  Record<
-    | "erasures"
-    | "deadLetters"
-    | "outboxMessages"
-    | "answerFiles"
-    | "answers"
-    | "messages"
-    | "effects"
-    | "calls"
-    | "timers"
-    | "throttled"
-    | "histories"
-    | "scans"
-    | "lost"
-    | "crashes",
-    number
-  >
->;
+export type KeptCounts = Readonly<ReturnType<typeof countKept>>;
 
 export interface KeptCopies extends KeptCounts {
   /** No kept answer counts as younger than this node time. */
@@ -40,7 +22,7 @@ export interface KeptCopies extends KeptCounts {
   readonly existingOwners: readonly string[];
 }
 
-export function countKept({ state, channels, keys, ledger, clock }: KernelView): KeptCounts {
+export function countKept({ state, channels, keys, ledger, clock }: KernelView) {
   const { inMemory, onDisk } = countIdempotencyKeys(state);
   const { effects, calls, suspended, timers } = keys.totals();
   const arrivals = state.restoredWith?.arrivals.length ?? 0;

@@ -20,7 +20,7 @@ import { printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { ProgressLine } from "../command/progress-line.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
-import { requireWritable, exportOptions, writeFinding } from "./trace-output.ts";
+import { exportOptions, requireWritable, writeFinding } from "./trace-output.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 
 export const command: CommandSpec = {

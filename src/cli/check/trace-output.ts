@@ -4,7 +4,7 @@ import { basename, dirname, isAbsolute, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { type Counterexample, traceFormat, writeTrace, type TraceFile } from "../../check/trace/counterexample.ts";
 import type { Deployment } from "../../check/deploy/deployment.ts";
-import type { OptionSpec, CommandInput } from "../command/command.ts";
+import type { CommandInput, OptionSpec } from "../command/command.ts";
 import { print } from "../command/output.ts";
 import { version } from "../command/package-files.ts";
 

@@ -1,7 +1,7 @@
 /** Sends a command of the table (node/operators/command-table.ts) to the node that runs in a directory. */
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { callControl, untilReached } from "../../node/operators/control-socket.ts";
-import type { CommandName, ControlRequest, CommandAnswer } from "../../node/operators/command-table.ts";
+import type { CommandAnswer, CommandName, ControlRequest } from "../../node/operators/command-table.ts";
 
 /** Returns undefined if no node runs in the directory. Errors: those of `callControl`. */
 export function askRunning<N extends CommandName>(

@@ -34,7 +34,7 @@ import { atOneInstant, type CopiedLog, flushSorted, SortedBackup } from "./backu
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
 import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
-import { isOfParts, writePartsFile, lockAll } from "./parts-files.ts";
+import { isOfParts, lockAll, writePartsFile } from "./parts-files.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 

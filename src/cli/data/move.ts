@@ -11,7 +11,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { readManifest, writeManifest, replaceFile } from "../../log/disk/data-directory.ts";
+import { readManifest, replaceFile, writeManifest } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";

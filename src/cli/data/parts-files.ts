@@ -4,7 +4,7 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { partsName, replaceFile } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { markFinished } from "../../log/reading/copy-directory.ts";
-import { textOfParts, versionName, readParts, partDirectory } from "../../node/discovery/parts-directory.ts";
+import { partDirectory, readParts, textOfParts, versionName } from "../../node/discovery/parts-directory.ts";
 
 /** Whether an entry of such a directory is there because the node has parts. */
 export function isOfParts(entry: string): boolean {

@@ -17,7 +17,7 @@ import { checkedKeyFiles } from "./named-files.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";
 import { assertComplete, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
 import { type RestorePlan, shouldPauseEffects, timeOfBackups } from "./restore-plan.ts";
-import { temporaryDirectory, type RestoreTarget } from "./restore-target.ts";
+import { type RestoreTarget, temporaryDirectory } from "./restore-target.ts";
 
 /** `sources`: all old parts, in order and locked. `count`: the number of new parts. A dry run may have no `target`. */
 export async function planDivision(

@@ -8,7 +8,7 @@ import { formatNames } from "../../observe/format/format-names.ts";
 import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
-import { print, printReport, printWarning, countText } from "../command/output.ts";
+import { countText, print, printReport, printWarning } from "../command/output.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { CountProgress } from "../command/progress-line.ts";
 import { runningField, type SendOrder } from "./ask.ts";

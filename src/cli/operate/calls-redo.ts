@@ -6,7 +6,7 @@ import type { EntryId } from "../../node/operators/listing.ts";
 import type { RedoChoice, RedoReport } from "../../node/operators/redo-command.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { formatRedoneStep } from "../../observe/format/phrase.ts";
-import { print, printReport, countText } from "../command/output.ts";
+import { countText, print, printReport } from "../command/output.ts";
 import type { SendOrder } from "./ask.ts";
 import type { AskedNode } from "./asked-node.ts";
 import { cancelAll, type CancelTarget, endedText, idsOfCall, idsText, noteDryRun } from "./by-filter.ts";

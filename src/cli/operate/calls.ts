@@ -8,7 +8,7 @@ import { type DeferredReport, deferredText } from "../../observe/state/deferred.
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printReport, countText } from "../command/output.ts";
+import { countText, print, printReport } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";

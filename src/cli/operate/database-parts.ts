@@ -2,7 +2,7 @@
  * Reaches the parts of a node whose logs are in a database. A part that runs on this machine is asked directly, and forwards commands to
  * the parts on other machines. A part that cannot be reached in either way is treated like a node that does not run.
  */
-import { MaceKenError, ignoring } from "../../base/error.ts";
+import { ignoring, MaceKenError } from "../../base/error.ts";
 import { ownersOfLogs } from "../../database/read-copy.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";

@@ -1,6 +1,6 @@
 /** What `maceken status` prints below the totals of a node in parts: a line for each part and, with --log, for each machine, and the troubles between the parts. */
 import { hostname } from "node:os";
-import { MaceKenError, ignoring } from "../../base/error.ts";
+import { ignoring, MaceKenError } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import type { LogOwner } from "../../database/read-copy.ts";

@@ -5,7 +5,7 @@ import { compareTexts } from "../../base/first-items.ts";
 import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printWarning, TableLayout, countText } from "../command/output.ts";
+import { countText, print, printWarning, TableLayout } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
 import { timersOfCallsText } from "../../observe/format/phrase.ts";

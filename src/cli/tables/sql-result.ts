@@ -1,7 +1,7 @@
 /** Prints the result of a statement as a table, as CSV or as JSON. A value is written as `maceken export` writes it. */
 import type * as DuckDb from "@duckdb/node-api";
 import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
-import { print, TableLayout, countText } from "../command/output.ts";
+import { countText, print, TableLayout } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "../operate/long-output.ts";
 import { shortCell } from "../operate/query-rows.ts";
 import { Spool } from "../operate/spool.ts";

@@ -9,7 +9,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, warnOfOutdated } from "../command/node-states.ts";
-import { print, printJson, table, countText } from "../command/output.ts";
+import { countText, print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { withAssumedColumns } from "./assumed-columns.ts";
 import { columnNotes } from "./column-notes.ts";

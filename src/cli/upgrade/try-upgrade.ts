@@ -37,10 +37,10 @@ import {
 import {
   changesByClass,
   changesByService,
-  maxAlikeChanged,
-  UpgradeTurn,
   type ClassOfChanged,
+  maxAlikeChanged,
   type ServiceChanges,
+  UpgradeTurn,
 } from "./upgrade-changes.ts";
 import { requireDirectory, requireIntactLog, loadInto } from "../../observe/log/read-directory.ts";
 import { FollowerMemory } from "../../driver/follower-memory.ts";

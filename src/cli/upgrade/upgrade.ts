@@ -10,7 +10,7 @@ import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { invalidKinds } from "../../keys/life/service-check.ts";
 import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
-import { print, printError, printReport, errorAsJson, countText } from "../command/output.ts";
+import { countText, errorAsJson, print, printError, printReport } from "../command/output.ts";
 import { ProgressLine } from "../command/progress-line.ts";
 import { usage } from "../command/parse.ts";
 import { formatPaths } from "../../observe/format/format-names.ts";

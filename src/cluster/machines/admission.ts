@@ -3,7 +3,7 @@
  * copy of each part first, so that the other machines never count on a version that is certain to be refused.
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { MaceKenError, ignoring } from "../../base/error.ts";
+import { ignoring, MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";

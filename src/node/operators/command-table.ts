@@ -17,25 +17,25 @@ import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
-import { minOf, merged } from "../../observe/state/merged.ts";
+import { merged, minOf } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { countTimersOfCalls, isOfProgram, type TimerReport, timerReport } from "../../observe/state/timers.ts";
 import { waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import {
+  answersIn,
+  type Check,
   exactly,
   listOf,
+  naturalNumber,
+  type NodeReader,
   optional,
   reads,
   text,
   unchecked,
   unknownCommand,
-  naturalNumber,
-  writes,
-  answersIn,
-  type Check,
-  type NodeReader,
   type WriteRow,
+  writes,
 } from "./command-row.ts";
 import { type DeadAnswer, deadLetterReport, type LetterChoice, letterIds, operateOnLetters } from "./dead-letters.ts";
 import {

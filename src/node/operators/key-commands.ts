@@ -7,7 +7,7 @@ import { merged } from "../../observe/state/merged.ts";
 import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
 import { isKindName, pathProblem } from "../../observe/state/typed-paths.ts";
 import type { Sortable } from "../../service/list.ts";
-import { exactly, listOf, naturalNumber, optional, reads, text, writes, answersIn, type Check } from "./command-row.ts";
+import { answersIn, type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
 import { defaultHistoryTurns, readHistory } from "../../observe/state/history.ts";
 

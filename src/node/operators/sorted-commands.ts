@@ -12,15 +12,15 @@ import { storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { inSlices } from "../process/slices.ts";
 import {
+  answersIn,
   exactly,
   listOf,
-  optional,
-  text,
-  writes,
-  answersIn,
   type NodeWriter,
+  optional,
   type PartAnswer,
   type PurgedFiles,
+  text,
+  writes,
 } from "./command-row.ts";
 import { mergeKept } from "../../observe/kept-copies.ts";
 

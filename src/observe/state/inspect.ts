@@ -5,7 +5,7 @@
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { nearestName } from "../../base/near-names.ts";
+import { didYouMean, nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
 import { keyCountOf } from "../../heap/objects/key-counts.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -281,10 +281,6 @@ function unknownStep(at: string, step: Step, value: unknown): MaceKenError {
   return new MaceKenError("MK_PATH_UNKNOWN", `${at} has no ${step.text}${didYouMean(said)}${hint(value)}`, {
     details: { at, near: said === undefined ? null : at + said },
   });
-}
-
-function didYouMean(near: string | undefined): string {
-  return near === undefined ? "" : `; did you mean ${near}?`;
 }
 
 function* namesIn(value: unknown): Iterable<string> {

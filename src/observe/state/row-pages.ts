@@ -3,7 +3,7 @@
  * Needs no code of the program.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import { nearestName } from "../../base/near-names.ts";
+import { didYouMean, nearestName } from "../../base/near-names.ts";
 import { unescapeText } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { FoundRow, RowQuery } from "../../keys/view/key-view.ts";
@@ -33,8 +33,7 @@ export function requireList({ state, keys: { kinds } }: KernelView, name: string
   if (state.lists?.has(id) === true) return id;
   const names = Array.from(state.lists?.keys() ?? [], (each) => kinds.spellList(each, "name"));
   const near = names.find((each) => each.endsWith(`.${name}`)) ?? nearestName(name, names);
-  const hint = near === undefined ? "" : `; did you mean ${near}?`;
-  throw new MaceKenError("MK_USAGE", `the app has no list ${JSON.stringify(name)}${hint}`, {
+  throw new MaceKenError("MK_USAGE", `the app has no list ${JSON.stringify(name)}${didYouMean(near)}`, {
     remedy: names.length === 0 ? "Declare lists in the class of a kind." : `Its lists are ${names.join(", ")}.`,
   });
 }

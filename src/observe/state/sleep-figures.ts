@@ -5,7 +5,7 @@
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
 import type { AwakeReason, StuckKeys } from "../../keys/sleep/falling-asleep.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
-import { joinedBy, merged, maxOf } from "./merged.ts";
+import { joinedBy, maxOf, merged } from "./merged.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import { estimateSeconds } from "../../keys/pass/pass-progress.ts";
 import type { PassProgress } from "../format/list-state.ts";

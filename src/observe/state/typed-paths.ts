@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
-import { nearestName } from "../../base/near-names.ts";
+import { didYouMean, nearestName } from "../../base/near-names.ts";
 import { pathOfName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NameQuery } from "../../keys/view/key-view.ts";
@@ -40,8 +40,7 @@ export function selectKeys(kinds: Kinds, path: string | undefined): Selection {
 function kindNamed(kinds: Kinds, name: string, path: string): KindDefinition {
   const kind = kinds.find(name);
   if (kind !== undefined) return kind;
-  const near = nearestName(name, kinds.all.keys());
-  const hint = near === undefined ? "" : `; did you mean ${near}?`;
+  const hint = didYouMean(nearestName(name, kinds.all.keys()));
   throw new MaceKenError("MK_USAGE", `the app has no kind ${JSON.stringify(name)}${hint}`, {
     remedy: kinds.all.size === 0 ? "Leave the path out: the app has no kinds." : pathRemedy(kinds, path),
   });
