@@ -83,7 +83,11 @@ class Parent {
       this.#exit.resolve(0);
     });
     (log === undefined ? this.#runHere() : this.#runAmongMachines(log)).catch(this.#exit.reject);
-    return this.#exit.promise.finally(() => this.#stop());
+    try {
+      return await this.#exit.promise;
+    } finally {
+      await this.#stop();
+    }
   }
 
   #addGeneration(launch: Launch): PartProcesses {

@@ -1,6 +1,7 @@
 /** A node's answer to `maceken find`: what waits (find-waiting.ts) and what is stored (find-stored.ts), within a time limit. */
 import { MaceKenError } from "../../base/error.ts";
-import { delay } from "../../base/timers-node.ts";
+import { takeFirst } from "../../base/first-items.ts";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { Hits, type Findings } from "../../observe/state/hits.ts";
 import { matchingWord } from "../../observe/format/word-match.ts";
 import { peerNames } from "./attention.ts";
@@ -35,8 +36,7 @@ export class Finder {
       const all = new Hits();
       const searches = [this.#stored(word), findWaiting(this.#node, matchingWord(word), waitingTimeoutMs)];
       for (const findings of await Promise.all(searches)) all.addAll(findings);
-      const peers = Iterator.from(peerNames(kernel)).take(maxNodes).toArray();
-      return { node: kernel.options.name, peers, ...all };
+      return { node: kernel.options.name, peers: takeFirst(peerNames(kernel), maxNodes), ...all };
     } finally {
       this.#running--;
     }
@@ -49,9 +49,11 @@ export class Finder {
     await inSlices(kernel.channels.outboxes(), ({ peer, acknowledged, blocks }) => {
       if (blocks.length > 0) outboxes.push({ peer, acknowledged, blocks, reach: kernel.peers.reachOf(peer).state });
     });
-    const late = delay(storedTimeoutMs, undefined, { ref: false }).then(() => {
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
       const remedy = "Try again: the node keeps its copy of the state for a minute.";
-      throw new MaceKenError("MK_HELD_BACK", `it takes longer than ${storedTimeoutMs / 1000} s`, { remedy });
+      const error = new MaceKenError("MK_HELD_BACK", `it takes longer than ${storedTimeoutMs / 1000} s`, { remedy });
+      timer = setTimeout(() => reject(error), storedTimeoutMs).unref();
     });
     try {
       const asked = this.#askPastThread({ command: "find", word, durable: kernel.durable, outboxes });
@@ -59,6 +61,8 @@ export class Finder {
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       return { hits: [], more: [], gaps: [`The state was not searched: ${error.message}. ${error.remedy}`] };
+    } finally {
+      clearTimeout(timer);
     }
   }
 }

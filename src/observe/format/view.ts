@@ -315,5 +315,7 @@ function dateText(date: Date): string {
 }
 
 function bytesView(type: string, bytes: Uint8Array, length: number): View {
-  return { $: "bytes", type, length, hex: bytes.subarray(0, hexBytes).toHex() };
+  let hex = "";
+  for (const byte of bytes.subarray(0, hexBytes)) hex += byte.toString(16).padStart(2, "0");
+  return { $: "bytes", type, length, hex };
 }
