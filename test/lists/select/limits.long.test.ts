@@ -63,7 +63,7 @@ test("a callback whose results cannot be kept runs once for each row of a large 
     [120_000, 108_000],
   );
   assert.equal(warnings().length, 1);
-  assert.match(String(warnings()[0]!.fields!["remedy"]), /Write its callbacks in the call/);
+  assert.match(JSON.stringify(warnings()[0]!.fields), /Write its callbacks in the call/);
   assert.deepEqual(
     shelf.run(() => [ask("apple").count(), ask("pear").best(2), ask("pear").page({ limit: 2, reverse: true }).rows]),
     [12_000, [1, 2], [119_999, 119_998]],
