@@ -23,8 +23,7 @@ export function requireSupportedVersion(): void {
 function installedVersion(): string | undefined {
   try {
     const entry = createRequire(import.meta.url).resolve("better-auth");
-    const manifest = JSON.parse(readFileSync(join(entry, "../../package.json"), "utf8")) as { version?: string };
-    return manifest.version;
+    return JSON.parse(readFileSync(join(entry, "../../package.json"), "utf8")).version;
   } catch {
     return undefined;
   }

@@ -17,6 +17,7 @@ export type {
 } from "./browser-types.ts";
 import { withSkippedOf } from "./arguments.ts";
 export { CallError } from "./call-error.ts";
+export { type PageForm, submitOnce } from "./forms.ts";
 export { loginClient } from "./login-client.ts";
 
 /** A service or a key. Messages read it when they are sent. */

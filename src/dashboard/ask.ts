@@ -32,13 +32,7 @@ export class AnsweredError extends Error {
 }
 
 /** The page may be mounted below any path, with or without a slash at its end. */
-const address = location.origin + location.pathname.replace(/\/$/, "");
-
-/** The address and token of the node that serves this page. */
-export function ownDashboard(): { readonly address: string; readonly token?: string } {
-  const token = tokenAt(address);
-  return { address, ...(token !== undefined && { token }) };
-}
+export const ownAddress = location.origin + location.pathname.replace(/\/$/, "");
 
 /** In a node with parts: the part that the current view shows. All requests are sent to it. */
 export const viewed: { part: number | undefined } = { part: undefined };
@@ -57,9 +51,9 @@ export const answered = { sentAtMs: 0 };
 
 /** Errors: AnsweredError, or another error if the node cannot be reached, also behind a proxy. */
 export async function askNode<T>(question: Question): Promise<T> {
-  const token = tokenAt(address);
+  const token = tokenAt(ownAddress);
   const sentAtMs = Date.now();
-  const response = await fetch(address + (question.command === "history" ? "/history?own" : "/ask"), {
+  const response = await fetch(ownAddress + (question.command === "history" ? "/history?own" : "/ask"), {
     method: "POST",
     headers: { "content-type": "application/json", ...(token && { authorization: `Bearer ${token}` }) },
     body: JSON.stringify({ ...question, part: question.part ?? viewed.part }),

@@ -2,7 +2,7 @@
 import { formatWaitReasons } from "../observe/format/wait-reasons.ts";
 import type { BacklogReport, QueueReport } from "../observe/state/backlog.ts";
 import { Status, Table } from "./components.tsx";
-import { bytesText, figure, shown, spanText } from "./format.ts";
+import { bytesText, figure, keyPath, shown, spanText } from "./format.ts";
 import { useAnswer } from "./use-answer.ts";
 
 /** `Table` labels the cells that are direct children of a row, so this is no component. */
@@ -51,7 +51,11 @@ export function BacklogView() {
           <Table name="Largest owners" heads={["Owner", ...heads]}>
             {answer.owners.map((each) => {
               const queues = Object.keys(each.queues).join(", ");
-              return row(each.owner || "no owner", each, `in ${queues}; ${bytesText(each.pinnedBytes ?? 0)} of memory`);
+              return row(
+                keyPath(each.owner) || "no owner",
+                each,
+                `in ${queues}; ${bytesText(each.pinnedBytes ?? 0)} of memory`,
+              );
             })}
           </Table>
         </>

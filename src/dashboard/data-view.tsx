@@ -4,7 +4,6 @@
  */
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { formatName } from "../base/service-key.ts";
 import { typedSegments } from "../observe/format/typed-keys.ts";
 import type { ListTable, OfParts, Overview } from "../node/operators/dashboard-data.ts";
 import { formatListState } from "../observe/format/list-state.ts";
@@ -13,7 +12,7 @@ import type { KindFigures } from "../observe/state/key-figures.ts";
 import type { KeySummary, KeyTable, KeyTableRow, NamedKey } from "../observe/key-table.ts";
 import { linkToView } from "./ask.ts";
 import { SearchForm, Status, Table } from "./components.tsx";
-import { counted, shown } from "./format.ts";
+import { counted, keyPath, shown } from "./format.ts";
 import { useAnswer } from "./use-answer.ts";
 import { CellValue } from "./value.tsx";
 
@@ -26,13 +25,11 @@ export function linkToData(query: Query): string {
   return linkToView("data", query, null);
 }
 
-function open(query: Query): void {
-  location.hash = linkToData(query);
-}
+const open = (query: Query): void => location.assign(linkToData(query));
 
 export function KeyLink({ service, text }: { readonly service: string; readonly text: string }) {
   return (
-    <a href={linkToData({ key: formatName(service) })}>
+    <a href={linkToData({ key: keyPath(service) })}>
       <code>{text}</code>
     </a>
   );
@@ -52,14 +49,6 @@ function paramsOf({ kinds }: Overview, name: string): string[] {
   return Array.from(path.matchAll(/\/:([^/]+)/g), ([, param]) => param!);
 }
 
-/** Keys without a kind are listed under the empty name. */
-function tablesOf({ kinds = [], keys }: Overview): readonly KindFigures[] {
-  const others = (keys ?? 0) - kinds.reduce((sum, kind) => sum + kind.keys, 0);
-  return others > 0 || (keys !== undefined && kinds.length === 0)
-    ? [...kinds, { name: "", path: "keys", keys: others }]
-    : kinds;
-}
-
 interface WithTablesProps {
   readonly overview: Overview;
   /** The name of a kind or a list. */
@@ -71,16 +60,16 @@ interface WithTablesProps {
 export function WithTables({ overview, current, children }: WithTablesProps) {
   const entry = (field: "kind" | "list", name: string, count: number) => (
     <a key={name} href={linkToData({ [field]: name })} aria-current={name === current ? "true" : undefined}>
-      <span>{(name || "keys").split(/(?=\.)/).map((piece) => [<wbr key={piece} />, piece])}</span>{" "}
+      <span>{name.split(/(?=\.)/).map((piece) => [<wbr key={piece} />, piece])}</span>{" "}
       <span class="soft">{count.toLocaleString("en")}</span>
     </a>
   );
-  const { lists = [] } = overview;
+  const { kinds = [], lists = [] } = overview;
   return (
     <div class="data">
       <nav aria-label="Tables">
         <b>Kinds</b>
-        {tablesOf(overview).map(({ name, keys }) => entry("kind", name, keys))}
+        {kinds.map(({ name, keys }) => entry("kind", name, keys))}
         {lists.length > 0 && <b>Lists</b>}
         {lists.map(({ name, rows }) => entry("list", name, rows))}
       </nav>
@@ -90,7 +79,7 @@ export function WithTables({ overview, current, children }: WithTablesProps) {
 }
 
 export function DataView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
-  const kind = query["kind"] ?? tablesOf(overview)[0]?.name;
+  const kind = query["kind"] ?? overview.kinds?.[0]?.name;
   if (query["list"] !== undefined) return <ListView overview={overview} query={query} />;
   if (kind !== undefined) return <KindView overview={overview} query={{ ...query, kind }} />;
   return (
@@ -108,7 +97,7 @@ function KindView({ overview, query }: { readonly overview: Overview; readonly q
   const asked = useAnswer<OfParts<KeyTable>>({ command: "key table", kind: kind!, owner, search, after });
   const { answer } = asked;
   const table = answer ?? { kind: kind!, owner };
-  const figures = tablesOf(overview).find(({ name }) => name === table.kind);
+  const figures = overview.kinds?.find(({ name }) => name === table.kind);
   const path = figures?.path ?? table.kind;
   const isWhole = table.owner === undefined && search === undefined;
   return (
@@ -118,7 +107,7 @@ function KindView({ overview, query }: { readonly overview: Overview; readonly q
         <span class="beside soft">{figures && counted(figures.keys, "key")}</span>
       ) : (
         <a class="beside" href={linkToData({ kind: table.kind })}>
-          All {table.kind || "keys"}
+          All {table.kind}
         </a>
       )}
       <SearchForm
@@ -184,20 +173,15 @@ function keyCells({ service, path, params, owner }: NamedKey, note?: ComponentCh
   ];
 }
 
-export function KeyRows({
-  overview,
-  table: { kind, rows },
-}: {
-  readonly overview: Overview;
-  readonly table: KeyTable;
-}) {
+export function KeyRows({ overview, table }: { readonly overview: Overview; readonly table: KeyTable }) {
+  const { kind, rows } = table;
   if (rows.length === 0) return <p>No keys here.</p>;
   const params = paramsOf(overview, kind);
   const columns = columnsOf(rows, params);
   const below = kindsBelow(overview, kind);
   const fieldHeads = columns.map((name) => (params.includes(name) ? `${name} (field)` : label(name)));
   return (
-    <Table name={kind || "keys"} heads={[...params, ...(below.length > 0 ? ["Below it"] : []), ...fieldHeads]}>
+    <Table name={kind} heads={[...params, ...(below.length > 0 ? ["Below it"] : []), ...fieldHeads]}>
       {rows.map((row) => {
         const fields = new Map<string, View>(row.fields);
         const note = row.problem ?? (row.asleep && "asleep");
@@ -240,15 +224,8 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 
 function ListView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
   const { list, owner, group, search, reverse, after } = query;
-  const asked = useAnswer<OfParts<ListTable>>({
-    command: "list table",
-    list: list!,
-    owner,
-    group,
-    search,
-    reverse: reverse !== undefined || undefined,
-    after,
-  });
+  const rows = { list: list!, owner, group, search, after };
+  const asked = useAnswer<OfParts<ListTable>>({ command: "list table", ...rows, reverse: !!reverse || undefined });
   const { answer } = asked;
   const typedKey = useAnswer<KeySummary>(
     search?.includes("/") ? { command: "key", service: search } : undefined,
@@ -272,11 +249,8 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
           All rows
         </a>
       )}
-      <a
-        class="beside"
-        href={linkToData({ list, owner, group, search, reverse: reverse === undefined ? "yes" : undefined })}
-      >
-        {reverse === undefined ? "Last row first" : "First row first"}
+      <a class="beside" href={linkToData({ ...query, after: undefined, reverse: reverse ? undefined : "yes" })}>
+        {reverse ? "First row first" : "Last row first"}
       </a>
       {figures?.global === false && (
         <SearchForm

@@ -47,8 +47,9 @@ export function FilterForm({ view, query }: FilteredView) {
       Object.fromEntries(fieldsOfViews[view].map((name) => [name, fieldOf(event, name) || undefined])),
     );
   };
-  const olderThan = query.get("olderThan");
+  const isAgeWrong = ageMsOf(query.get("olderThan") || "0 s") === undefined;
   const path = query.get("service");
+  const { answer } = useAnswer<{ readonly problem?: string }>(path ? { command: "path check", path } : undefined);
   return (
     <form class="find" aria-label="Filter" onSubmit={submit}>
       {fieldsOfViews[view].map((name) => (
@@ -65,21 +66,10 @@ export function FilterForm({ view, query }: FilteredView) {
         </label>
       ))}
       <button type="submit">Filter</button>
-      {olderThan && ageMsOf(olderThan) === undefined && (
-        <span class="error" role="alert">
-          The age is ignored. Write it with a unit, such as 90 s, 15 min, 1 h or 2 d.
-        </span>
-      )}
-      {path && <PathWarning path={path} />}
+      <span class="error" role="alert">
+        {isAgeWrong && "The age is ignored. Write it with a unit, such as 90 s, 15 min, 1 h or 2 d. "}
+        {shown(answer?.problem ?? "")}
+      </span>
     </form>
-  );
-}
-
-function PathWarning({ path }: { readonly path: string }) {
-  const { answer } = useAnswer<{ readonly problem?: string }>({ command: "path check", path });
-  return answer?.problem === undefined ? null : (
-    <span class="error" role="alert">
-      {shown(answer.problem)}
-    </span>
   );
 }

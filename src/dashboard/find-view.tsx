@@ -19,19 +19,19 @@ import {
 } from "../node/operators/find-client.ts";
 import type { Hit, HitKind } from "../observe/state/hits.ts";
 import { announce } from "./announce.ts";
-import { linkToView, ownDashboard } from "./ask.ts";
+import { linkToView, ownAddress } from "./ask.ts";
 import { Button, fieldOf, RememberChoice, SearchForm } from "./components.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
 import { canBeToken, isRemembered, keepToken, tokenAt } from "./tokens.ts";
-import { formatHitLine } from "../observe/format/format-names.ts";
+import { formatHitLine, formatPaths } from "../observe/format/format-names.ts";
 import { counted, serviceIn, shown, shownWithPaths, timeText } from "./format.ts";
 
 export type KnownNodes = Pick<Overview, "name" | "dashboards">;
 
 export function dashboardOf(node: string, { name, dashboards = {} }: KnownNodes): NodeDashboard | undefined {
-  if (node === name) return { node, ...ownDashboard() };
-  const address = dashboardAddress(Object.hasOwn(dashboards, node) ? dashboards[node]! : addressOfPeer(node));
+  const known = Object.hasOwn(dashboards, node) ? dashboards[node]! : addressOfPeer(node);
+  const address = node === name ? ownAddress : dashboardAddress(known);
   if (address === undefined) return undefined;
   const token = tokenAt(address);
   return { node, address, ...(token !== undefined && { token }) };
@@ -158,6 +158,9 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         : linkToView(views[kind] ?? "overview", filter, part);
     return isOwn ? link : `${address}/${link}`;
   };
+  // The page knows only the kinds of its own node.
+  const show = (text: string, service?: string): string =>
+    isOwn ? shownWithPaths(text, [service]) : shown(formatPaths(text, (name) => name === service));
   return (
     <>
       {hits.length === 0 ? (
@@ -166,9 +169,9 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         <ul class="hits">
           {hits.map((hit, i) => (
             <li key={i}>
-              <a href={linkOf(hit)}>{shownWithPaths(hitTitle(hit))}</a>
+              <a href={linkOf(hit)}>{show(hitTitle(hit), hit.service)}</a>
               <div>
-                <code>{shownWithPaths(hit.what, [hit.service ?? serviceIn(hit.what)])}</code>
+                <code>{show(hit.what, hit.service ?? serviceIn(hit.what))}</code>
                 {hit.about.map((line, j) => (
                   <div key={j} class="frame">
                     {shown(formatHitLine(hit.kind, line))}
@@ -231,7 +234,7 @@ export function AddressForm({ node, address, again }: AddressFormProps) {
         {/* A browser must not fill in the token that it has saved for this page. */}
         Token of {node} <input type="password" name="token" autocomplete="new-password" />
       </label>
-      <RememberChoice isChosen={isRemembered(ownDashboard().address)} />
+      <RememberChoice isChosen={isRemembered(ownAddress)} />
       <button type="submit">Ask {node}</button>
       {mistake !== "" && <span class="error">{mistake}</span>}
     </form>

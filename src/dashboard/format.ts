@@ -1,6 +1,8 @@
 /** Formats numbers, times and untrusted text for the page. */
 import { timeUnits } from "../base/span.ts";
-import { formatNames, formatPaths } from "../observe/format/format-names.ts";
+import { formatName } from "../base/service-key.ts";
+import type { Overview } from "../node/operators/dashboard-data.ts";
+import { formatNames, formatPaths, programTexts } from "../observe/format/format-names.ts";
 
 /** `3 h`, `12 s`. */
 export function spanText(ms: number): string {
@@ -48,14 +50,55 @@ export function serviceIn(text: string): string | undefined {
   return /^([\w.-]+)\.[^.( ]+(?:\(|$)/.exec(text)?.[1];
 }
 
-/** Like `shown`, for a text of the node that may name keys. */
-export function shownWithKeys(text: string): string {
-  return shown(formatNames(text));
+/** What the latest overview says about the names in the node. */
+export const naming: { node: Pick<Overview, "name" | "services" | "kindNames"> } = {
+  node: { name: "", services: [], kindNames: {} },
+};
+
+const parameter = /(?:"(?:[^"\\]|\\.)*"|[^\s"/]+)/.source;
+const oneParameter = new RegExp(`^(?!#keys$)${parameter}$`);
+
+/**
+ * Gives the keys in a formatted text the paths that their kinds have now. Stored names keep the first name of a renamed kind, and have none
+ * with `wasUnnamed`. Such a key looks like any word, so it must be one of `services`, and stand where texts have keys.
+ */
+function respell(text: string, services: readonly (string | null | undefined)[]): string {
+  const names = new Map(Object.entries(naming.node.kindNames));
+  const anyOf = (words: string[]): string => words.map((word) => word.replace(/\W/g, "\\$&")).join("|") || "(?!)";
+  const others = services.filter((name) => names.has("") && name && !naming.node.services.includes(name));
+  const bare = anyOf(others.map((name) => formatName(name!)).filter((key) => oneParameter.test(key)));
+  const kind = anyOf([...names.keys()].filter(Boolean));
+  const bareKey = `(?<=^|(?:of|in|as|service) )(?:${bare})(?=[ :,@]|$)|(?<!/)(?:${bare})(?=\\.[#$A-Z_a-z])`;
+  const path = `(${kind})/(${parameter})(?:/(${kind})(?=/))?`;
+  const pattern = new RegExp(`(?<![\\w.-])(?:(${bareKey})|${path})|${programTexts}`, "g");
+  return text.replace(pattern, (whole, key?: string, top = "", owner = key, below?: string) =>
+    owner === undefined ? whole : [names.get(top), owner, ...(below ? [names.get(below)] : [])].join("/"),
+  );
 }
 
-/** Like `shownWithKeys`, for a text with paths into the state. `services` has the stored names that are known to be in it. */
-export function shownWithPaths(text: string, services: readonly unknown[] = []): string {
-  return shown(formatPaths(text, (name) => services.includes(name)));
+/** The path of a key, or the name of a service. */
+export function keyPath(name: string): string {
+  return respell(formatName(name), [name]);
+}
+
+/** An address, such as `shop/orders/7`. The page knows only the kinds of its own node. */
+export function refText(address: string): string {
+  return address.replace(/(?<=\/).*/, address.startsWith(`${naming.node.name}/`) ? keyPath : formatName);
+}
+
+/** Like `shown`, for a text of the node that may name keys. `services` has the stored names that are known to be in it. */
+export function shownWithKeys(text: string, ...services: (string | null | undefined)[]): string {
+  return shown(respell(formatNames(text), services));
+}
+
+/** Like `shownWithKeys`, for a text with paths into the state. */
+export function shownWithPaths(text: string, services: readonly (string | undefined)[] = []): string {
+  return shown(
+    respell(
+      formatPaths(text, (name) => services.includes(name)),
+      services,
+    ),
+  );
 }
 
 /** Escapes control and format characters, with which a user's text could hide or reverse the text beside it. */

@@ -1,6 +1,5 @@
 /** The history of a key, with what its callees did. It is live, and is all that the support token opens. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { formatName } from "../base/service-key.ts";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import {
   CallFollower,
@@ -20,7 +19,7 @@ import type { KeyHistory } from "../observe/state/history.ts";
 import { linkToView } from "./ask.ts";
 import { Pager, SearchForm, Status } from "./components.tsx";
 import { AddressForm, dashboardOf, type KnownNodes, noAddress } from "./find-view.tsx";
-import { shown, timeText } from "./format.ts";
+import { keyPath, shown, timeText } from "./format.ts";
 import { StepList } from "./timeline.tsx";
 import { allSteps, timeAxis, timelineSteps } from "./timeline-steps.ts";
 import { useAnswer } from "./use-answer.ts";
@@ -30,6 +29,8 @@ const everyMs = 1_000;
 const idleEveryMs = 15_000;
 const maxWaits = 3;
 
+type Followed = JoinedHistory & Pick<CallFollower, "unread">;
+
 interface HistoryProps {
   /** The key, as it is typed or stored. */
   readonly service: string;
@@ -37,19 +38,11 @@ interface HistoryProps {
 }
 
 export function HistoryView({ service, dashboards }: HistoryProps) {
-  const show = (key: string): void => {
-    location.hash = linkToView("history", { key }, null);
-  };
+  const show = (key: string) => location.assign(linkToView("history", { key }, null));
   return (
     <>
-      <h2>History{service !== "" && ` of ${shown(formatName(service))}`}</h2>
-      <SearchForm
-        title="A key, such as orders/1234"
-        name="key"
-        button="Show"
-        value={formatName(service)}
-        search={show}
-      />
+      <h2>History{service !== "" && ` of ${shown(keyPath(service))}`}</h2>
+      <SearchForm title="A key, such as orders/1234" name="key" button="Show" value={keyPath(service)} search={show} />
       {service !== "" && <KeyTimeline key={service} service={service} dashboards={dashboards} />}
     </>
   );
@@ -130,10 +123,6 @@ function PresentWait({ wait }: { readonly wait: FollowedWait }) {
       {error !== undefined && <p>Last error: {shown(error)}</p>}
     </li>
   );
-}
-
-interface Followed extends JoinedHistory {
-  readonly unread: CallFollower["unread"];
 }
 
 /** Adds the callees to each new answer. The key's own entries never wait for a slow node. */

@@ -4,11 +4,10 @@
  * A *kind* is a class of keyed services, and a *list* is a secondary index over its keys. *Sleeping* keys have been
  * moved from memory to disk.
  */
-import { formatName } from "../base/service-key.ts";
 import { formatListState } from "../observe/format/list-state.ts";
 import type { KeyFigures } from "../observe/state/key-figures.ts";
 import { linkToData } from "./data-view.tsx";
-import { shown } from "./format.ts";
+import { keyPath, shown, shownWithKeys } from "./format.ts";
 import { Table } from "./components.tsx";
 import { sleepLines } from "../observe/format/sleep-lines.ts";
 
@@ -29,7 +28,7 @@ export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }:
           </tr>
         ))}
       </Table>
-      {erasing.length > 0 && <p>Being erased: {shown(erasing.map(formatName).join(", "))}</p>}
+      {erasing.length > 0 && <p>Being erased: {shown(erasing.map(keyPath).join(", "))}</p>}
       {lists.length > 0 && (
         <Table name="Lists" heads={["List", "State", " Rows"]}>
           {lists.map((list) => (
@@ -59,7 +58,7 @@ export function SleepTable({ figures: { sleep } }: { readonly figures: KeyFigure
         {sleepLines(sleep).map(([label, text]) => (
           <tr key={label + text}>
             <th scope="row">{label}</th>
-            <td>{shown(text)}</td>
+            <td>{shownWithKeys(text, ...(sleep.stuck ?? []).map(({ example }) => example))}</td>
           </tr>
         ))}
       </Table>

@@ -46,7 +46,7 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
           </span>
         )}
         <a href={linkToData({ kind, owner: owner === undefined ? undefined : params[0] })}>
-          {owner === undefined ? "All" : "Its"} {kind || "keys"}
+          {owner === undefined ? "All" : "Its"} {kind}
         </a>
       </p>
       {hasHistory && (
@@ -60,7 +60,7 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
           <h3>Fields</h3>
           <StateTree path={service} service={service} turn={undefined} part={part} />
           <h3>Waiting work</h3>
-          <Work work={work} path={summary.path} part={part} />
+          <Work {...summary} work={work} />
         </>
       )}
       {state !== "erasing" &&
@@ -77,7 +77,7 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
   );
 }
 
-function Work({ work, path, part }: Pick<KeySummary, "path" | "part"> & { readonly work: PendingReport }) {
+function Work({ work, service, path, part }: KeySummary & { readonly work: PendingReport }) {
   const { timers, suspended, waiting, toItself, deferred, effects, deadLetters } = work;
   const due = timers.first.map(({ what, dueAt }) => `${what}, due ${timeText(dueAt)}`);
   const sorts: readonly (readonly [title: string, view: string, entries: FirstOf | undefined])[] = [
@@ -98,7 +98,7 @@ function Work({ work, path, part }: Pick<KeySummary, "path" | "part"> & { readon
         <td>
           {text.split("\n").map((line, j) => (
             <div key={j}>
-              <code>{shownWithKeys(line)}</code>
+              <code>{shownWithKeys(line, service)}</code>
             </div>
           ))}
         </td>
@@ -113,13 +113,7 @@ function Work({ work, path, part }: Pick<KeySummary, "path" | "part"> & { readon
   );
 }
 
-interface KeysBelowProps {
-  readonly overview: Overview;
-  readonly kind: string;
-  readonly owner: string;
-}
-
-function KeysBelow({ overview, kind, owner }: KeysBelowProps) {
+function KeysBelow({ overview, kind, owner }: { readonly overview: Overview } & Record<"kind" | "owner", string>) {
   const asked = useAnswer<OfParts<KeyTable>>({ command: "key table", kind, owner });
   const { answer } = asked;
   const hasMore = answer !== undefined && (answer.more || answer.rows.length > maxKeysBelow);

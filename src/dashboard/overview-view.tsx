@@ -1,14 +1,13 @@
 /** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
-import { formatName } from "../base/service-key.ts";
 import type { Attention, LoadPoint, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
 import { KeyTables, SleepTable } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
-import { type Line, Plot } from "./plot.tsx";
-import { added, beforeLast, countOf, mean, p99 } from "./samples.ts";
-import { bytesText, counted, figure, secondsText, shown, shownWithKeys, spanText } from "./format.ts";
+import { Plot } from "./plot.tsx";
+import { added, countOf, mean, p99 } from "./samples.ts";
+import { bytesText, counted, figure, keyPath, secondsText, shown, shownWithKeys, spanText } from "./format.ts";
 
 const maxHandlers = 20;
 
@@ -89,7 +88,7 @@ function Notice({
         {timelineOf !== undefined && (
           <>
             {" "}
-            <a href={linkToView("data", { key: formatName(timelineOf) }, null)}>Show its timeline</a>
+            <a href={linkToView("data", { key: keyPath(timelineOf) }, null)}>Show its timeline</a>
           </>
         )}
         {see !== undefined && (
@@ -107,53 +106,28 @@ function Notice({
 }
 
 function Plots({ points }: { readonly points: readonly LoadPoint[] }) {
-  const times = points.map(({ atMs }) => atMs / 1_000);
-  const line = (name: string, valueOf: (point: LoadPoint) => number | null, colour = "--one"): Line => ({
-    name,
-    colour,
-    values: points.map(valueOf),
-  });
-  const turns = line("turns", (point) => point.turns);
-  const sent = line("out", (point) => point.sent);
-  const received = line("in", (point) => point.received, "--two");
-  const turnTime = line("turn", ({ timedTurns, turnSeconds }) => (timedTurns === 0 ? null : turnSeconds / timedTurns));
-  const syncTime = line("sync", ({ syncs, syncSeconds }) => (syncs === 0 ? null : syncSeconds / syncs));
-  const perSecond = ({ values }: Line): string => figure(values.at(-1) ?? 0);
-  const taken = ({ values }: Line): string => {
-    const value = values.at(-1) ?? null;
-    return value === null ? "none now" : secondsText(value);
-  };
+  const rates = { points, write: figure, none: "0" };
+  const times = { points, write: secondsText, none: "none now" };
+  const per = (count: number, seconds: number): number | null => (count === 0 ? null : seconds / count);
   return (
     <section class="plots" aria-label="Now">
-      <Plot title="Turns per second" now={perSecond(turns)} times={times} lines={[turns]} write={figure} />
-      <Plot title="Time for a turn" now={taken(turnTime)} times={times} lines={[turnTime]} write={secondsText} />
-      <Plot
-        title="Messages per second"
-        now={`${perSecond(sent)} out, ${perSecond(received)} in`}
-        times={times}
-        lines={[sent, received]}
-        write={figure}
-      />
-      <Plot
-        title="Time for a sync of the disk"
-        now={taken(syncTime)}
-        times={times}
-        lines={[syncTime]}
-        write={secondsText}
-      />
+      <Plot {...rates} title="Turns per second" lines={{ turns: (at) => at.turns }} />
+      <Plot {...times} title="Time for a turn" lines={{ turn: (at) => per(at.timedTurns, at.turnSeconds) }} />
+      <Plot {...rates} title="Messages per second" lines={{ out: (at) => at.sent, in: (at) => at.received }} />
+      <Plot {...times} title="Time for a sync of the disk" lines={{ sync: (at) => per(at.syncs, at.syncSeconds) }} />
     </section>
   );
 }
 
 function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
   const last = samples.at(-1)!;
-  const before = beforeLast(samples)!;
+  const before = samples[0]!;
   const known = new Map(before.turnTimes.map((times) => [times.name, times]));
   const all = [...last.turnTimes].sort((a, b) => b.sum - a.sum);
   const whole = all.reduce((sum, times) => sum + times.sum, 0);
   const live = (times: TimesOf): string => {
     if (last.atMs === before.atMs) return "…";
-    const count = countOf(added(known.get(times.name) ?? { name: "", counts: [], sum: 0 }, times));
+    const count = countOf(added(known.get(times.name), times));
     return figure((count * 1_000) / (last.atMs - before.atMs));
   };
   if (all.length === 0) return null;
@@ -165,7 +139,7 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
         heads={["Handler", " Per second now", " Turns", " On average", " 99 % within", " Share of time"]}
       >
         {all.slice(0, maxHandlers).map((times) => {
-          const slowest = p99(times)!;
+          const slowest = p99(times);
           return (
             <tr key={times.name}>
               <th scope="row">
@@ -173,7 +147,7 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
               </th>
               <td class="number">{live(times)}</td>
               <td class="number">{countOf(times).toLocaleString("en")}</td>
-              <td class="number">{secondsText(mean(times)!)}</td>
+              <td class="number">{secondsText(mean(times))}</td>
               <td class={slowest > 0.1 ? "number slow" : "number"}>
                 {slowest === Infinity ? "over a minute" : secondsText(slowest)}
               </td>

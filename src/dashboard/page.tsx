@@ -5,7 +5,7 @@
 import { Fragment, render, type ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
-import { AnsweredError, linkToView, ownDashboard, viewed } from "./ask.ts";
+import { AnsweredError, linkToView, ownAddress, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
 import { BacklogView } from "./backlog-view.tsx";
 import { DataView } from "./data-view.tsx";
@@ -22,7 +22,7 @@ import { canBeToken, forgetTokens, hasTokens, keepToken } from "./tokens.ts";
 import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
-import { counted, shown, shownWithKeys, spanText, timeText } from "./format.ts";
+import { counted, naming, shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { steadyClicks } from "./steady-clicks.ts";
 
 const everyMs = 2_000;
@@ -109,18 +109,16 @@ function OperatorPage({
   updates.arePaused = arePaused;
   const asked = useAnswer<Overview>({ command: "overview" }, { everyMs, isUrgent: true });
   const { answer, error, again } = asked;
+  if (answer !== undefined) naming.node = answer;
   const samples = useRef<readonly Overview[]>([]);
   if (answer !== undefined) samples.current = withSample(samples.current, answer);
   const silence = useSilence(asked);
   useAnnouncements(answer, silence);
   useKeptFocus();
-  const title = titles.find(([name]) => name === view)?.[1];
-  useEffect(() => {
-    document.title =
-      answer === undefined
-        ? "MaceKen"
-        : `${answer.attention.length > 0 ? `(${answer.attention.length}) ` : ""}${answer.name}: ${title ?? "Overview"}`;
-  }, [answer, title]);
+  const [, title, countOf] = titles.find(([name]) => name === view) ?? [];
+  const badge = answer?.attention.length ? `(${answer.attention.length}) ` : "";
+  const pageTitle = answer === undefined ? "MaceKen" : `${badge}${answer.name}: ${title ?? "Overview"}`;
+  useEffect(() => void (document.title = pageTitle), [pageTitle]);
   const parts = answer?.parts;
   const isOfPart = parts !== undefined && title !== undefined && !ofWholeNode.includes(view);
   // A view that is about one key shows the part that has it.
@@ -146,14 +144,8 @@ function OperatorPage({
       ? `#${name}`
       : linkToView(name, {}, name === "peers" ? 0 : partForView(parts, chosen, countOf));
   const away = parts?.filter(({ runs }) => runs === undefined).length ?? 0;
-  const trouble =
-    silence !== undefined
-      ? "silent"
-      : away > 0
-        ? `${counted(away, "part")} away`
-        : answer.refuses === null
-          ? undefined
-          : "refuses requests";
+  const refusal = answer.refuses === null ? undefined : "refuses requests";
+  const trouble = silence !== undefined ? "silent" : away > 0 ? `${counted(away, "part")} away` : refusal;
   const rebuilds = answer.lists?.filter(({ rebuilding }) => rebuilding !== undefined).length ?? 0;
   const state = arePaused ? "updates paused" : rebuilds > 0 ? `rebuilds ${counted(rebuilds, "list")}` : "ready";
   const views: Readonly<Record<string, () => ComponentChildren>> = {
@@ -216,7 +208,7 @@ function OperatorPage({
             chosen={chosen}
             view={view}
             filter={home === undefined && view !== "state" ? Object.fromEntries(query) : {}}
-            countOf={titles.find(([name]) => name === view)![2]}
+            countOf={countOf}
           />
         )}
         {/* IDs and pages of one part mean nothing in another. The field of Turns may change the part while it has the focus. */}
@@ -289,15 +281,14 @@ function Login({ error, again }: { readonly error: AnsweredError; again(): Promi
   const [isWrong, setWrong] = useState(false);
   const enter = async (event: SubmitEvent): Promise<void> => {
     const form = event.currentTarget as HTMLFormElement;
-    const { address } = ownDashboard();
     const token = fieldOf(event, "token");
-    if (canBeToken(token)) keepToken(address, token, new FormData(form).has("remember"));
+    if (canBeToken(token)) keepToken(ownAddress, token, new FormData(form).has("remember"));
     // Screen readers stay in focus mode if a field is removed while it has the focus.
     form.querySelector("button")!.focus();
     await again();
     setTimeout(() => {
       if (!form.isConnected) return;
-      forgetTokens(address);
+      forgetTokens(ownAddress);
       setWrong(true);
       announce(wrongToken);
       const field = form.querySelector("input")!;

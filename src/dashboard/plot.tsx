@@ -1,15 +1,11 @@
 /** A small plot of some lines over the last minutes. Its figures are also given as text, for screen readers. */
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
+import type { LoadPoint } from "../node/operators/dashboard-data.ts";
 import { spanText, zoneText } from "./format.ts";
 
-export interface Line {
-  readonly name: string;
-  /** The name of a CSS variable in page.css. */
-  readonly colour: string;
-  readonly values: readonly (number | null)[];
-}
-
+/** The CSS variables of the first line and the second. */
+const colours = ["--one", "--two"];
 const height = 130;
 const minSeconds = 60;
 /** Each value is the mean of this many seconds before its time. */
@@ -23,15 +19,20 @@ function rangeOf(from: number | null, to: number | null): [number, number] {
 
 interface PlotProps {
   readonly title: string;
-  /** The latest figure, in words. */
-  readonly now: string;
-  /** In seconds since 1970. */
-  readonly times: readonly number[];
-  readonly lines: readonly Line[];
+  readonly points: readonly LoadPoint[];
+  readonly lines: Readonly<Record<string, (point: LoadPoint) => number | null>>;
+  /** The text for a latest point that has no value. */
+  readonly none: string;
   write(value: number): string;
 }
 
-export function Plot({ title, now, times, lines, write }: PlotProps) {
+export function Plot({ title, points, lines: given, none, write }: PlotProps) {
+  const times = points.map(({ atMs }) => atMs / 1_000);
+  const lines = Object.entries(given).map(([name, of], i) => ({ name, colour: colours[i]!, values: points.map(of) }));
+  const latest = lines.map(({ name, values }) => {
+    const value = values.at(-1) ?? null;
+    return (value === null ? none : write(value)) + (lines.length > 1 ? ` ${name}` : "");
+  });
   const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   useEffect(() => {
@@ -69,12 +70,7 @@ export function Plot({ title, now, times, lines, write }: PlotProps) {
         ],
         series: [
           {},
-          ...lines.map((line) => ({
-            label: line.name,
-            stroke: () => colour(line.colour),
-            width: 2,
-            points: { show: false },
-          })),
+          ...lines.map((line) => ({ stroke: () => colour(line.colour), width: 2, points: { show: false } })),
         ],
       },
       [[], ...lines.map(() => [])],
@@ -96,7 +92,7 @@ export function Plot({ title, now, times, lines, write }: PlotProps) {
     // A value that has no predecessor is drawn over its whole interval, because a single point makes no line.
     const series = lines.map(({ values }) => [null, ...values].map((value, i) => value ?? values[i] ?? null));
     if (times.length > 0) plot.current?.setData([[times[0]! - intervalSeconds, ...times], ...series]);
-  }, [times]);
+  }, [points]);
   const course = lines.flatMap(({ name, values }) => {
     const known = values.filter((value) => value !== null);
     return known.length < 2 ? [] : [`${name} from ${write(Math.min(...known))} to ${write(Math.max(...known))}`];
@@ -104,7 +100,7 @@ export function Plot({ title, now, times, lines, write }: PlotProps) {
   return (
     <figure class="plot">
       <figcaption>
-        {title} <b>{now}</b>
+        {title} <b>{latest.join(", ")}</b>
         {lines.length > 1 &&
           lines.map((line) => (
             <span key={line.name} class="key" aria-hidden="true">

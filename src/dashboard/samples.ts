@@ -2,25 +2,18 @@
 import { histogramBounds } from "../base/histogram.ts";
 import type { Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 
-const maxSamples = 30;
 /** The length of the sliding window for current rates. */
 const windowMs = 10_000;
 
-/** Appends a sample. A restart of the process, or of a part's process, resets the counters, so it also discards the earlier samples. */
+/** Appends a sample, and keeps those in the window. A restart of the process, or of a part's process, resets the counters, so it also discards the earlier samples. */
 export function withSample(samples: readonly Overview[], next: Overview): readonly Overview[] {
   const last = samples.at(-1);
   if (last === undefined || next.uptimeMs < last.uptimeMs || processesOf(next) !== processesOf(last)) return [next];
-  return next.atMs === last.atMs ? samples : [...samples, next].slice(-maxSamples);
+  return next.atMs === last.atMs ? samples : [...samples, next].filter(({ atMs }) => atMs >= next.atMs - windowMs);
 }
 
 function processesOf({ parts = [] }: Overview): string {
   return parts.map(({ runs }) => runs?.pid).join();
-}
-
-/** The oldest sample in the sliding window. */
-export function beforeLast(samples: readonly Overview[]): Overview | undefined {
-  const last = samples.at(-1);
-  return last && samples.find(({ atMs }) => atMs >= last.atMs - windowMs);
 }
 
 export function countOf({ counts }: Pick<TimesOf, "counts">): number {
@@ -33,11 +26,9 @@ export function added(from: TimesOf | undefined, to: TimesOf): TimesOf {
   return { name: to.name, counts: to.counts.map((count, i) => count - (from.counts[i] ?? 0)), sum: to.sum - from.sum };
 }
 
-/** The 99th percentile in seconds, as the upper bound of its bucket; undefined for an empty histogram. */
-export function p99({ counts }: Pick<TimesOf, "counts">): number | undefined {
-  const all = countOf({ counts });
-  if (all === 0) return undefined;
-  let left = all * 0.99;
+/** The 99th percentile in seconds, as the upper bound of its bucket. */
+export function p99({ counts }: Pick<TimesOf, "counts">): number {
+  let left = countOf({ counts }) * 0.99;
   for (const [i, count] of counts.entries()) {
     left -= count;
     if (left <= 0) return histogramBounds[i] ?? Infinity;
@@ -45,7 +36,6 @@ export function p99({ counts }: Pick<TimesOf, "counts">): number | undefined {
   return Infinity;
 }
 
-export function mean(times: TimesOf): number | undefined {
-  const count = countOf(times);
-  return count === 0 ? undefined : times.sum / count;
+export function mean(times: TimesOf): number {
+  return times.sum / countOf(times);
 }

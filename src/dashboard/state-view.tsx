@@ -4,12 +4,11 @@ import { type AnsweredError, askNode, linkToView, viewed } from "./ask.ts";
 import type { StateFound } from "../node/operators/dashboard-data.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
 import type { Sized } from "../observe/format/view.ts";
-import { formatName } from "../base/service-key.ts";
 import { announce } from "./announce.ts";
 import { Button, SearchForm, Status } from "./components.tsx";
 import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { bytesText, counted, shown, shownWithPaths } from "./format.ts";
+import { bytesText, counted, keyPath, shown, shownWithPaths } from "./format.ts";
 
 const pageSize = 100;
 
@@ -66,7 +65,7 @@ export function StateView({ path, service, turn }: StateLocation) {
           {found.found.map(({ path: at, service: owner, text, part }) => (
             <li key={`${owner} ${at}`}>
               <a href={linkTo({ path: at, service: owner, turn }, part)}>{shownWithPaths(at, [owner])}</a>{" "}
-              <code>{shownWithPaths(text)}</code>
+              <code>{shownWithPaths(text, [owner])}</code>
             </li>
           ))}
         </ul>
@@ -172,7 +171,7 @@ interface NodeProps {
 function Node({ part: { name, step, view }, location, isMeasured }: NodeProps) {
   const [isOpen, setOpen] = useState(false);
   const isService = location.path === "";
-  const label = shown(isService ? formatName(name) : name);
+  const label = shown(isService ? keyPath(name) : name);
   if (!isContainer(view) || view.size === 0 || step === undefined)
     return (
       <li>

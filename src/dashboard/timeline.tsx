@@ -22,13 +22,7 @@ interface StepProps {
   readonly layout: TimelineLayout;
 }
 
-export function StepList({
-  steps,
-  layout,
-}: {
-  readonly steps: readonly TimelineStep[];
-  readonly layout: TimelineLayout;
-}) {
+export function StepList({ steps, layout }: Omit<StepProps, "step"> & { readonly steps: readonly TimelineStep[] }) {
   return (
     <ol>
       {steps.map((step) => (

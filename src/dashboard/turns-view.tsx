@@ -90,7 +90,7 @@ export function TurnList({
 
 /** `state` is where the link to the state after the turn leads. */
 function TurnEntry({
-  turn: { turn, atMs, input, inputServices = [], changes, kept, sent, patchBytes },
+  turn: { turn, atMs, input, inputServices = [], asleep = [], changes, kept, sent, patchBytes },
   state = { path: "" },
 }: {
   readonly turn: TurnDescription;
@@ -99,7 +99,7 @@ function TurnEntry({
   const [isOpen, setOpen] = useState(false);
   const [isNew, setNew] = useState(true);
   useEffect(() => setNew(false), []);
-  const services = [...inputServices, ...[...changes, ...kept, ...sent].map(({ service }) => service)];
+  const services = [...inputServices, ...asleep, ...[...changes, ...kept, ...sent].map(({ service }) => service)];
   const show = (text: string): string => shownWithPaths(text, services);
   const pieces = [
     changes.length > 0 && counted(changes.length, "change"),

@@ -1,9 +1,7 @@
 /** A part of the state as text, coloured by kind. Longer containers are opened by state-view.tsx; this shows what it is given. */
 import { fieldText } from "../observe/format/field-text.ts";
-import { formatName } from "../base/service-key.ts";
-import { formatPaths } from "../observe/format/format-names.ts";
 import type { ContainerView, View } from "../observe/format/view.ts";
-import { bytesText, shown } from "./format.ts";
+import { bytesText, refText, shown, shownWithPaths } from "./format.ts";
 
 export function isContainer(view: View): view is ContainerView {
   return typeof view === "object" && view !== null && ["array", "object", "map", "set", "error"].includes(view.$);
@@ -48,9 +46,9 @@ function simpleText(view: View): string {
     case "bytes":
       return `${view.type} of ${bytesText(view.length)} ${view.hex}`;
     case "seen":
-      return `the same as ${formatPaths(view.path)}`;
+      return `the same as ${shownWithPaths(view.path)}`;
     case "ref":
-      return view.value.replace(/[^/]+/g, formatName);
+      return refText(view.value);
     case "deep":
       return `${view.what}(${view.size.toLocaleString("en")})`;
     case "bigint":

@@ -1,11 +1,10 @@
 /** The views of pending work: suspended calls with their lines, effects, dead letters and timers, each with the operator's actions. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { formatName, isPathName } from "../base/service-key.ts";
 import type { DeadLetterReport } from "../node/operators/dead-letters.ts";
 import type { DeferredReport } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
-import { formatErrorText, formatNames } from "../observe/format/format-names.ts";
+import { formatErrorText } from "../observe/format/format-names.ts";
 import { letterText, timersOfCallsText, waitText } from "../observe/format/phrase.ts";
 import type { SuspendedCallReport } from "../observe/state/suspended.ts";
 import type { TimerReport, TimerReports } from "../observe/state/timers.ts";
@@ -13,7 +12,7 @@ import { announce, useKeptFocus } from "./announce.ts";
 import { askNode, viewed } from "./ask.ts";
 import { ActionButton, Pager, Status, Table } from "./components.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { counted, serviceIn, shown, shownWithKeys, spanText, timeText } from "./format.ts";
+import { counted, keyPath, serviceIn, shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 import { formatPause, resumeCommand } from "../observe/format/pauses.ts";
 import { type FilteredView, FilterForm, filterInAddress } from "./filter-form.tsx";
@@ -24,16 +23,14 @@ const maxLetterLength = 200;
 
 /** The ID as the command line takes it, such as `3/17`. */
 function idInPart(id: number | string): string {
-  return shown((viewed.part === undefined ? "" : `${viewed.part}/`) + String(id).replace(/^[^@]+/, formatName));
+  return shown((viewed.part === undefined ? "" : `${viewed.part}/`) + String(id).replace(/^[^@]+(?=@)/, keyPath));
 }
 
 /** The title of some work. If that belongs to a key of a kind, it links to the key's page, which has its timeline. */
-function WorkTitle({ service, text }: { readonly service: string | null | undefined; readonly text: string }) {
-  return service && isPathName(service) && !service.includes("/") ? (
-    <KeyLink service={service} text={text} />
-  ) : (
-    <code>{text}</code>
-  );
+function WorkTitle({ text, service = serviceIn(text) }: { readonly text: string; readonly service?: string | null }) {
+  const isKey = service && !service.includes("/") && keyPath(service).includes("/");
+  const title = shownWithKeys(text, service);
+  return isKey ? <KeyLink service={service} text={title} /> : <code>{title}</code>;
 }
 
 /** For each effect in the list, and each that is paused: a button that pauses or resumes all of its name. */
@@ -84,7 +81,7 @@ interface RetryOrDropProps {
 
 function RetryOrDrop({ list, id, what, canRetry = true, again }: RetryOrDropProps) {
   const { noun, warning } = dropTexts[list];
-  const about = `${noun.toLowerCase()} ${idInPart(id)}, ${shown(what)}`;
+  const about = `${noun.toLowerCase()} ${idInPart(id)}, ${what}`;
   const retry = { command: `${list} retry`, ids: [id] } as const;
   const drop = { command: `${list} drop`, ids: [id] } as const;
   return (
@@ -240,7 +237,7 @@ export function CallsView(address: FilteredView) {
       >
         {({ what, from, waitsFor }) => [
           <th scope="row" class="what">
-            <WorkTitle service={serviceIn(what)} text={shownWithKeys(what)} />
+            <WorkTitle text={what} />
           </th>,
           <td>{shown(from)}</td>,
           <td>for {shownWithKeys(waitsFor)}</td>,
@@ -251,14 +248,13 @@ export function CallsView(address: FilteredView) {
 }
 
 function callCells(call: SuspendedCallReport, again: () => Promise<void>) {
-  const { id, what, service, since, waitingSince, waitsFor, join, functions } = call;
-  const job = `${functions[0]?.function ?? "a job"}${service === undefined ? "" : ` of ${formatName(service)}`}`;
-  const title = what === "" ? shown(job) : shownWithKeys(what);
-  const about = `call ${idInPart(id)}, ${title}`;
+  const { id, what, service = serviceIn(what) ?? null, since, waitingSince, waitsFor, join, functions } = call;
+  const job = `${functions[0]?.function ?? "a job"}${service === null ? "" : ` of ${keyPath(service)}`}`;
+  const about = `call ${idInPart(id)}, ${shownWithKeys(what || job, service)}`;
   const told = what === "" ? "" : ", and a caller that waits gets an error";
   return [
     <td class="what">
-      <WorkTitle service={service ?? serviceIn(what)} text={title} />
+      <WorkTitle service={service} text={what || job} />
       {what === "" && <div class="soft">a call that nobody awaits</div>}
       {functions.map(({ function: name, file, line, locals }, i) => (
         // biome-ignore lint/suspicious/noArrayIndexKey: a function may call itself
@@ -330,10 +326,10 @@ export function EffectsView(address: FilteredView) {
       )}
     >
       {({ id, what, service, state, paused, since, tries, triesSince, nextTry, error, stack }, again) => {
-        const owner = service === null ? "" : ` for ${formatName(service)}`;
+        const owner = service === null ? "" : ` for ${keyPath(service)}`;
         return [
           <td class="what">
-            <WorkTitle service={service} text={shownWithKeys(what)} />
+            <WorkTitle service={service} text={what} />
             <div class="soft">
               {shown(owner)}
               {since !== null && ` since ${timeText(since)}`}
@@ -349,7 +345,7 @@ export function EffectsView(address: FilteredView) {
             {triesSince !== undefined && <div class="soft">since the restart</div>}
           </td>,
           <td class="actions">
-            <RetryOrDrop list="effects" id={id} what={formatNames(what) + owner} again={again} />
+            <RetryOrDrop list="effects" id={id} what={shownWithKeys(what + owner)} again={again} />
           </td>,
         ];
       }}
@@ -358,7 +354,9 @@ export function EffectsView(address: FilteredView) {
 }
 
 export function DeadView(address: FilteredView) {
-  const titleOf = ({ what, job }: DeadLetterReport): string => job ?? formatNames(what);
+  // A letter has no `service` if its key is stored without a kind.
+  const keyOf = ({ service, job, what }: DeadLetterReport) => service ?? job?.split(" of ")[1] ?? serviceIn(what);
+  const titleOf = (letter: DeadLetterReport): string => shownWithKeys(letter.job ?? letter.what, keyOf(letter));
   return (
     <List<DeadLetterReport>
       {...address}
@@ -366,15 +364,15 @@ export function DeadView(address: FilteredView) {
       none="There are no dead letters"
       command="dead ls"
       heads={["ID", "Message", "Error", " Tries", ""]}
-      news={(letter) => `New letter ${idInPart(letter.id)}, ${shown(titleOf(letter))}`}
+      news={(letter) => `New letter ${idInPart(letter.id)}, ${titleOf(letter)}`}
     >
       {(letter, again) => {
         const { id, at, service, error, errorId, stack, attempts, caller, peer, canRetry, retryAt, input } = letter;
         const title = titleOf(letter);
-        const owner = service === undefined || title.includes(formatName(service)) ? "" : ` for ${formatName(service)}`;
+        const owner = service === undefined || title.includes(keyPath(service)) ? "" : ` for ${keyPath(service)}`;
         return [
           <td class="what">
-            <WorkTitle service={service} text={shown(letterText(letter, maxLetterLength) + owner)} />
+            <WorkTitle service={keyOf(letter) ?? null} text={letterText(letter, maxLetterLength) + owner} />
             <div class="soft">
               {timeText(at)}
               {peer !== undefined && `, ${shown(peer)}`}
@@ -413,7 +411,7 @@ export function TimersView(address: FilteredView) {
     >
       {({ what, dueAt, periodMs, name, cron, months, timeZone }) => [
         <td class="what">
-          <WorkTitle service={serviceIn(what)} text={shownWithKeys(what)} />
+          <WorkTitle text={what} />
           {name !== undefined && <div class="soft">{shown(name)}</div>}
         </td>,
         <td>{timeText(dueAt)}</td>,

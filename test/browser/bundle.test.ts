@@ -13,7 +13,7 @@ import { app, Service, type Messages } from "#maceken/index.js";
 import { repository } from "../lib/consumer-project.ts";
 import { Orders, type Shop } from "./shop.ts";
 
-test("the client takes at most 8,100 bytes with gzip, and 8,700 with that of the login, and brings nothing else into the page", async () => {
+test("the client takes at most 8,100 bytes with gzip, 8,700 with that of the login and 9,100 with forms, and brings nothing else into the page", async () => {
   const contents = `import type { Shop } from "./test/browser/shop.ts";
 import { browserClient, type BrowserClient } from "maceken/browser";
 export * from "maceken/browser";
@@ -36,14 +36,14 @@ export const open: (url: string) => BrowserClient<Shop> = browserClient;`;
   const sources = await build({ ...options, entryPoints: ["dist/browser/browser.js"] });
   for (const file of Object.keys(sources.metafile.inputs))
     assert.match(file, /^dist\/(?:browser\/|codec\/(?:retry-after|call-stamp))/);
-  const stdin = {
-    contents: contents.replace("*", "{ CallError, loginChanged }"),
-    loader: "ts",
-    resolveDir: repository,
-  } as const;
-  const withoutLogin = await build({ ...options, stdin });
-  const [client, all] = [withoutLogin.outputFiles, outputFiles].map(([file]) => gzipSync(file!.contents).length);
-  assert.ok(client! <= 8_100 && all! <= 8_700, `${client} and ${all} bytes`);
+  const bytesWith = async (names: string): Promise<number> => {
+    const stdin = { contents: contents.replace("*", names), loader: "ts", resolveDir: repository } as const;
+    return gzipSync((await build({ ...options, stdin })).outputFiles[0]!.contents).length;
+  };
+  const client = await bytesWith("{ CallError, loginChanged }");
+  const withLogin = await bytesWith("{ CallError, loginChanged, loginClient }");
+  const all = gzipSync(outputFiles[0]!.contents).length;
+  assert.ok(client <= 8_100 && withLogin <= 8_700 && all <= 9_100, `${client}, ${withLogin} and ${all} bytes`);
 });
 
 test("a node loads the code for live questions only when somebody listens", () => {

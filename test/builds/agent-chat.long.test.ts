@@ -21,6 +21,7 @@ import {
 } from "../../create-maceken/with/agent/stand-in-model.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { installedProject, packInto, repository } from "../lib/consumer-project.ts";
+import { faintTexts } from "../lib/contrast.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
@@ -432,6 +433,13 @@ describe("the chat in Chromium", { skip: chromium === undefined }, () => {
     await say("Break");
     await shows(".failure", /^The assistant could not finish its answer\.$/);
     assert.doesNotMatch(await browser.evaluate("document.body.innerText"), /effect|think/);
+    assert.deepEqual(await faintTexts(browser), []);
+
+    await load("");
+    await say(`${"a".repeat(75)}😀👨‍👩‍👧 and more`);
+    await shows("nav a[aria-current=true]", /^\s*a{75}😀$/);
+    await savePictures("emoji");
+    await ends();
   });
 
   test("the provider's key is neither stored nor printed, and the page has thrown nothing", async () => {

@@ -3,7 +3,7 @@ import { app, effect, list, type Messages, Service } from "maceken";
 
 export const world = { charge: Promise.resolve() };
 
-const effects = { charge: effect(() => world.charge, { tries: 1 }) };
+export const effects = { charge: effect(() => world.charge, { tries: 1 }) };
 
 export class Pay extends Service<typeof effects> {
   static readonly messages: Messages<Pay> = {

@@ -11,6 +11,7 @@ import { type TestContext, test } from "node:test";
 import { orgOf } from "../../examples/helpdesk/login.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { installedProject, packInto } from "../lib/consumer-project.ts";
+import { faintTexts } from "../lib/contrast.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { post as postTo } from "../lib/post.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -272,6 +273,7 @@ test("forms and buttons keep their work and their focus through outages, and spe
   await shows(/Spent 0:30 h/);
   await click(".unwork");
   await shows(/Spent 0:15 h/);
+  assert.deepEqual(await faintTexts(browser), []);
 
   // A node with other data is no deletion, and the window keeps its key.
   await stop();

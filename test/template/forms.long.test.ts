@@ -7,8 +7,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { buildPage, edit, productProject } from "../docs/product-project.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
+import { faintTexts } from "../lib/contrast.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
@@ -217,7 +219,22 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
     const other = await ben.found("Workshop");
     await browser.visit(`${site.url}/?4#${other}`);
     await shows(/You are not a member/);
-    await ben.invite(other, ann);
+    const setRole = async (role: string) =>
+      cy.ok("/auth/organization/update-member-role", { organizationId: other, memberId, role });
+    await ben.admit(other, cy, "admin");
+    const memberId = (await ben.ok(`/auth/organization/list-members?organizationId=${other}`)).members[0].id;
+    const invitationId = await ben.invite(other, ann);
+    await shows(/You are invited to Workshop/);
+    await setRole("member");
+    await shows(/^(?!.*You are invited)/);
+    assert.equal(await ann.status(`/auth/organization/get-invitation?id=${invitationId}`), 400);
+    await setRole("admin");
+    await cy.ok("/auth/organization/update", { organizationId: other, data: { name: "Workshop 2" } });
+    await shows(/You are invited to Workshop 2/);
+    await cy.ok("/auth/organization/remove-member", { organizationId: other, memberIdOrEmail: memberId });
+    await shows(/^(?!.*You are invited)/);
+    await cy.admit(other, ben, "admin");
+    assert.equal((await ann.ok(`/auth/organization/get-invitation?id=${invitationId}`)).email, ann.email);
     await press("Join");
     await shows(/^Workshop/);
     await browser.visit(await onlyLink(ann.email, "Join Workshop"));
@@ -268,6 +285,27 @@ describe("the forms of the product", { skip: chromium === undefined && "no brows
     await shows(/^(?!.*Öl Borrow).*The server does not answer.* free \(no connection\)/);
     await site.start();
     await shows(/^(?!.*does not answer).*0 free Nothing matches “ölx”/);
+  });
+
+  test("an item is added once through an outage that outlasts the usual deadline of a call", async () => {
+    proxy.lose(/POST .*\/add/);
+    await press("Add", { name: "Ladder" });
+    await until("an answer is lost", () => proxy.lost > 0, report);
+    await site.server.kill("SIGKILL");
+    await delay(35_000);
+    await shows(/The server does not answer.*There is no answer yet/);
+    assert.doesNotMatch(text, /try again|gone wrong/i);
+    await press("Add", { name: "Ladder" });
+    await browser.evaluate('document.querySelectorAll("details").forEach((each) => (each.open = true))');
+    assert.deepEqual(await faintTexts(browser), []);
+    recover();
+    await site.start();
+    await shows(/^(?!.*no answer yet|.*does not answer)/);
+    assert.deepEqual(await names("free", "Ladder"), ["Ladder"]);
+    await browser.visit(`${site.url}/?ladder#${org}`);
+    await shows(/Äxte/);
+    await browser.evaluate('document.querySelectorAll("details").forEach((each) => (each.open = true))');
+    assert.deepEqual(await faintTexts(browser), []);
   });
 
   test("a call that meets a bug blocks no other, also after a reload, and runs once after the repair", async () => {

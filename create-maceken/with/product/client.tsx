@@ -1,5 +1,5 @@
 // What all components share: the two clients, forms, and errors in words for users.
-import { browserClient, CallError, loginChanged, loginClient } from "maceken/browser";
+import { browserClient, CallError, loginChanged, loginClient, submitOnce } from "maceken/browser";
 import { useEffect, useState, type ReactNode } from "react";
 import type product from "./app.ts";
 
@@ -78,34 +78,17 @@ type FormProps = {
   children?: ReactNode;
 };
 
-const contentOf = (form: HTMLFormElement) =>
-  JSON.stringify([...new FormData(form).values()].map((value) => (value instanceof File ? value.name : value)));
-
-/** Ignores the same content until its outcome is known. Other content may follow at once, and typing replaces what has been sent. */
+/** `submitOnce` ignores a second try with the same content, and empties the form after a success. */
 export function Form({ label, send, done = "", look, children }: FormProps) {
   const [problem, setProblem] = useState("");
   const [note, setNote] = useState("");
   const [isWaiting, setWaiting] = useState(false);
-  // For each content that is on its way, the fields in which the user has typed since.
-  const [pending] = useState(() => new Map<string, Set<unknown>>());
   async function submit(form: HTMLFormElement) {
-    const [sent, fields] = [contentOf(form), Object.fromEntries(new FormData(form)) as Record<string, string>];
-    if (pending.has(sent)) return pending.get(sent)!.clear();
-    const edited = new Set<unknown>();
-    function replaceSent({ target }: Event) {
-      const field = target as HTMLInputElement;
-      if (!edited.has(field) && field.value === fields[field.name]) field.value = "";
-      edited.add(field);
-    }
-    pending.set(sent, edited);
-    form.addEventListener("beforeinput", replaceSent);
-    form.ariaBusy = "true";
     const timer = setTimeout(setWaiting, 2_000, true);
     setProblem("");
     setNote("");
     try {
-      await send(fields);
-      if (edited.size === 0 && contentOf(form) === sent) form.reset();
+      await submitOnce(form, send);
       setNote(done);
     } catch (error) {
       // A live change may have taken the form's row away.
@@ -113,10 +96,7 @@ export function Form({ label, send, done = "", look, children }: FormProps) {
       refreshIfDenied(error);
     }
     clearTimeout(timer);
-    form.removeEventListener("beforeinput", replaceSent);
-    pending.delete(sent);
-    form.ariaBusy = String(pending.size > 0);
-    if (pending.size === 0) setWaiting(false);
+    if (form.ariaBusy === "false") setWaiting(false);
   }
   // A row can move under the pointer, so a button without fields is "steady": see public/steady.js.
   return (

@@ -7,7 +7,6 @@ export type Organisation = { id: string; name: string };
 export type Invitation = { id: string; email: string; role: Role; expiresAt: string; organizationId: string; inviterId: string; organizationName?: string };
 
 export const roleNames: Record<Role, string> = { member: "member", admin: "admin" };
-export const isOpen = ({ expiresAt }: Invitation) => Date.parse(expiresAt) > Date.now();
 const change = (route: string, fields: object) => auth(`organization/${route}`, fields).then(refresh);
 
 export function Organisations({ orgs, current, invitations }: { orgs: Organisation[]; current?: Organisation; invitations: Invitation[] }) {

@@ -7,7 +7,7 @@ import { Account, Arrival, enter, Login, NewPassword, outcomeOfLink, Unconfirmed
 import { api, auth, Form, notify, Problem, refresh } from "./client.tsx";
 import { Items } from "./items.tsx";
 import type { Person } from "./member.ts";
-import { isOpen, Members, Organisations, type Invitation, type Organisation } from "./members.tsx";
+import { Members, Organisations, type Invitation, type Organisation } from "./members.tsx";
 
 function Home({ org, me, nameOf }: { org: Organisation; me: Person; nameOf(userId: string): string }) {
   return (
@@ -98,8 +98,8 @@ async function load(): Promise<ReactNode> {
       <Connection user={user} />
       {!user.emailVerified && <Unconfirmed user={user} />}
       {location.hash && !org && <p role="alert">You are {not} a member of that organisation. <a href="/">Continue</a></p>}
-      <Organisations orgs={orgs} current={org} invitations={invitations.filter(isOpen)} />
-      {org && <Tenant org={org} user={user} invited={invited.filter(isOpen)} />}
+      <Organisations orgs={orgs} current={org} invitations={invitations} />
+      {org && <Tenant org={org} user={user} invited={invited.filter(({ expiresAt }) => Date.parse(expiresAt) > Date.now())} />}
       <Account user={user} />
     </div>
   );

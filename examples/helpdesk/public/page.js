@@ -1,5 +1,5 @@
 // The page of the help desk. Everything that users have typed is shown with `textContent`, and so stays text.
-import { browserClient } from "maceken/browser";
+import { browserClient, submitOnce } from "maceken/browser";
 
 const $ = (id) => document.getElementById(id);
 const notify = (text) => ($("notice").textContent = text);
@@ -54,22 +54,11 @@ async function perform(run) {
   clearTimeout(timer);
 }
 
-/** Makes a form's handler, which ignores the same content until its outcome is known. Typing replaces the text that was sent. */
-function submitting(send) {
-  const pending = new Set();
-  return async (event) => {
-    event.preventDefault();
-    const form = event.target;
-    const content = JSON.stringify([...new FormData(form)]);
-    if (pending.has(content)) return;
-    pending.add(content);
-    form.ariaBusy = "true";
-    form.querySelector("input:not([hidden])").select();
-    await perform(() => send(form));
-    pending.delete(content);
-    form.ariaBusy = `${pending.size > 0}`;
-  };
-}
+/** Makes a form's handler. `submitOnce` ignores a second try with the same content, and empties the form after a success. */
+const submitting = (send) => (event) => {
+  event.preventDefault();
+  void perform(() => submitOnce(event.target, send));
+};
 
 /** Logs in, or out with null. It reloads the page, so that nothing of another customer stays in it. */
 function reloadWith(accessKey, notice = "") {
@@ -83,19 +72,19 @@ async function prepareWelcome() {
   // All tries have the same key, so a try whose answer was lost leaves no help desk that nobody can enter.
   const accessKey = crypto.randomUUID();
   const { api, org } = await connect(accessKey);
-  $("sign-up").onsubmit = submitting(async (form) => {
+  $("sign-up").onsubmit = submitting(async ({ organisation, email }) => {
     // After a reload, the page has the key and goes on with the call.
     for (const name of ["accessKey", "newKey"]) sessionStorage.setItem(name, accessKey);
     try {
-      await api.orgs(org).signUp(form.organisation.value, form.email.value);
+      await api.orgs(org).signUp(organisation, email);
     } catch (error) {
       if (error.code === "MK_ARGUMENTS_INVALID") sessionStorage.clear();
       if (error.code !== "MK_GUARDED") throw error;
     }
     reloadWith(accessKey);
   });
-  $("log-in").onsubmit = submitting((form) => {
-    const given = form.accessKey.value.trim();
+  $("log-in").onsubmit = submitting((fields) => {
+    const given = fields.accessKey.trim();
     if (!/^[0-9a-f-]{36}$/.test(given)) throw new Error("This is not an access key.");
     reloadWith(given);
   });
@@ -212,10 +201,8 @@ async function showDesk(accessKey) {
 
   for (const tab of tabs) tab.onclick = () => listen(tab.dataset.status, []);
   $("filter").onsubmit = (event) => event.preventDefault();
-  $("open").onsubmit = submitting(async (form) => {
-    const title = form.subject.value;
-    await api.orgs(org).open(title, form.priority.value);
-    if (form.subject.value === title) form.reset(); // the user may already be typing the next one
+  $("open").onsubmit = submitting(async ({ subject, priority }) => {
+    await api.orgs(org).open(subject, priority);
     $("filter").reset(); // so that the new ticket shows
     listen("open", []);
   });

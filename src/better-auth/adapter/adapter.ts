@@ -80,39 +80,24 @@ export function macekenAdapter(connect: LoginsClient, settings: MaceKenAdapterOp
     return cache.get(key, (scope) => scopes.run(scope, work));
   }
 
-  const forOptions = (options: BetterAuthOptions): adapters.DBAdapter =>
-    databaseFor(options, settings, autocommit, currentScope);
-  return Object.assign(forOptions, { atomically, remember });
-}
-
-function databaseFor(
-  options: BetterAuthOptions,
-  settings: MaceKenAdapterOptions,
-  autocommit: StepScope,
-  currentScope: () => StepScope,
-): adapters.DBAdapter {
-  let derived: LoginSchema | undefined;
-
-  function create(run: StepRunner, enclosingScope: () => StepScope): adapters.DBAdapter {
-    const factory = adapters.createAdapterFactory({
-      config: {
-        adapterId: "maceken",
-        adapterName: "MaceKen",
-        supportsArrays: true,
-        transaction: (work) => enclosingScope().transaction((scope) => work(create(scope.run, () => scope))),
-      },
-      adapter(helpers) {
-        derived ??= loginSchemaOf(helpers, settings);
-        return adapterQueries(run, derived, helpers);
-      },
-    });
-    return factory(options);
+  function databaseFor(options: BetterAuthOptions): adapters.DBAdapter {
+    let derived: LoginSchema | undefined;
+    const create = (run: StepRunner, enclosingScope: () => StepScope): adapters.DBAdapter =>
+      adapters.createAdapterFactory({
+        config: {
+          adapterId: "maceken",
+          adapterName: "MaceKen",
+          supportsArrays: true,
+          transaction: (work) => enclosingScope().transaction((scope) => work(create(scope.run, () => scope))),
+        },
+        adapter: (helpers) => adapterQueries(run, (derived ??= loginSchemaOf(helpers, settings)), helpers),
+      })(options);
+    // A request counts towards its rate limit even if its transaction is undone, and that counter must cause no conflicts.
+    const rateLimits = options.rateLimit?.modelName ?? "rateLimit";
+    const run: StepRunner = (schema, step) =>
+      (step.model === rateLimits ? autocommit : currentScope()).run(schema, step);
+    return create(run, currentScope);
   }
 
-  // A request counts towards its rate limit even if its transaction is undone, and that counter must cause no conflicts.
-  const rateLimits = options.rateLimit?.modelName ?? "rateLimit";
-  return create(
-    (schema, step) => (step.model === rateLimits ? autocommit : currentScope()).run(schema, step),
-    currentScope,
-  );
+  return Object.assign(databaseFor, { atomically, remember });
 }

@@ -12,129 +12,112 @@ type ListQuery = Parameters<CustomAdapter["findMany"]>[0];
 const generatedId = /^(?:[a-zA-Z\d]{32}|[a-f\d-]{36}|\d{1,16})$/;
 
 export function adapterQueries(run: StepRunner, schema: LoginSchema, helpers: AdapterHelpers): CustomAdapter {
-  const queries = new Queries(run, schema, helpers);
-  return {
-    create: async ({ model, data }) =>
-      (await queries.first<typeof data>({ action: "create", model, where: [], set: data }))!,
-    findOne: ({ model, where }) => queries.first({ action: "find", model, where }),
-    findMany: (query) => queries.list(query),
-    count: ({ model, where = [] }) => queries.count({ action: "count", model, where }),
-    update: ({ model, where, update }) =>
-      queries.changeOne({ action: "update", model, where, set: update as LoginStep["set"] }),
-    updateMany: ({ model, where, update }) => queries.count({ action: "update", model, where, set: update }),
-    incrementOne: ({ model, where, increment, set }) =>
-      queries.changeOne({ action: "update", model, where, increment, set }),
-    consumeOne: ({ model, where }) => queries.changeOne({ action: "remove", model, where }),
-    // Like Better Auth's SQL adapters, this deletes every match.
-    async delete({ model, where }) {
-      if (where.length > 0) await queries.count({ action: "remove", model, where });
-    },
-    deleteMany: ({ model, where }) => queries.count({ action: "remove", model, where }),
-  };
-}
+  // Absent fields read as null, as in SQL. Better Auth answers a sign-up with a taken address with a made-up user of that
+  // shape, so any other would tell who has an account.
+  const emptyFields = emptyFieldsOf(helpers);
 
-class Queries {
-  readonly #run: StepRunner;
-  readonly #schema: LoginSchema;
-  readonly #helpers: AdapterHelpers;
-  /**
-   * Absent fields read as null, as in SQL. Better Auth answers a sign-up with a taken address with a made-up user of that
-   * shape, so any other would tell who has an account.
-   */
-  readonly #emptyFields: ReadonlyMap<string, object>;
-
-  constructor(run: StepRunner, schema: LoginSchema, helpers: AdapterHelpers) {
-    this.#run = run;
-    this.#schema = schema;
-    this.#helpers = helpers;
-    this.#emptyFields = emptyFieldsOf(helpers);
-  }
-
-  async first<T>(step: LoginStep): Promise<T | null> {
-    for await (const { records } of this.#pages({ ...step, limit: 1 })) if (records.length > 0) return records[0] as T;
+  async function first<T>(step: LoginStep): Promise<T | null> {
+    for await (const { records } of pages({ ...step, limit: 1 })) if (records.length > 0) return records[0] as T;
     return null;
   }
 
   /** Without a condition, it changes nothing rather than an arbitrary record. */
-  async changeOne<T>(step: LoginStep): Promise<T | null> {
-    return step.where.length === 0 ? null : this.first(step);
+  async function changeOne<T>(step: LoginStep): Promise<T | null> {
+    return step.where.length === 0 ? null : first(step);
   }
 
-  async count(step: LoginStep): Promise<number> {
+  async function countAll(step: LoginStep): Promise<number> {
     let sum = 0;
-    for await (const { count } of this.#pages(step)) sum += count;
+    for await (const { count } of pages(step)) sum += count;
     return sum;
   }
 
-  async list<T>(query: ListQuery): Promise<T[]> {
+  async function list<T>(query: ListQuery): Promise<T[]> {
     const { model, modelKey = model, select = [] } = query;
     // These numbers often come from the query string of a request.
-    const page = await this.#range(query, wholeNumber(query.offset), wholeNumber(query.limit));
+    const page = await range(query, wholeNumber(query.offset), wholeNumber(query.limit));
     if (select.length === 0) return page as T[];
-    const names = select.map((field) => this.#helpers.getFieldName({ model: modelKey, field }));
+    const names = select.map((field) => helpers.getFieldName({ model: modelKey, field }));
     return page.map((record) => Object.fromEntries(names.map((name) => [name, record[name]])) as T);
   }
 
   /** Returns `limit` matches from `offset` on. To sort, it also holds the earlier ones and one page in memory. */
-  async #range(query: ListQuery, offset: number, limit: number): Promise<LoginRecord[]> {
+  async function range(query: ListQuery, offset: number, limit: number): Promise<LoginRecord[]> {
     if (limit === 0) return [];
     const { model, modelKey = model, where = [], sortBy } = query;
     const count = offset + limit;
     const step: LoginStep = { action: "find", model, where, direction: sortBy?.direction };
-    const field = sortBy && this.#helpers.getFieldName({ model: modelKey, field: sortBy.field });
+    const field = sortBy && helpers.getFieldName({ model: modelKey, field: sortBy.field });
     const records: LoginRecord[] = [];
-    if (field === undefined || this.#isIndexOrder(step, modelKey, field)) {
+    if (field === undefined || isIndexOrder(step, modelKey, field)) {
       let seen = 0;
-      for await (const page of this.#pages({ ...step, offset, limit: count })) {
+      for await (const page of pages({ ...step, offset, limit: count })) {
         records.push(...page.records.slice(Math.max(0, offset - seen)));
         seen += page.count;
       }
       return records;
     }
     const sign = step.direction === "desc" ? -1 : 1;
-    for await (const page of this.#pages(step)) {
+    for await (const page of pages(step)) {
       records.push(...page.records);
-      records.sort((first, second) => sign * compareFields(first[field], second[field]));
+      records.sort((a, b) => sign * compareFields(a[field], b[field]));
       records.splice(count);
     }
     return records.slice(offset);
   }
 
   /** The index of values is sorted by `createdAt`, but the store does not use it for a condition on IDs or on expiry. */
-  #isIndexOrder(step: LoginStep, table: string, field: string): boolean {
-    if (field !== "createdAt" || this.#helpers.schema[table]?.fields[field]?.type !== "date") return false;
-    return this.#expiryBound(step) === undefined && step.where.every((clause) => clause.field !== "id");
+  function isIndexOrder(step: LoginStep, table: string, field: string): boolean {
+    if (field !== "createdAt" || helpers.schema[table]?.fields[field]?.type !== "date") return false;
+    return expiryBound(step) === undefined && step.where.every((clause) => clause.field !== "id");
   }
 
-  async *#pages(step: LoginStep): AsyncGenerator<LoginResult> {
-    const hints = { expiresBefore: this.#expiryBound(step), parent: this.#parentOf(step) };
+  async function* pages(step: LoginStep): AsyncGenerator<LoginResult> {
+    const hints = { expiresBefore: expiryBound(step), parent: parentOf(step) };
     let { limit, offset } = step;
     let after: StepCursor | undefined;
     do {
-      const page = await this.#run(this.#schema, { ...step, ...hints, limit, offset, after }).catch(markDuplicate);
-      yield { ...page, records: page.records.map((record) => ({ ...this.#emptyFields.get(step.model), ...record })) };
+      const page = await run(schema, { ...step, ...hints, limit, offset, after }).catch(markDuplicate);
+      yield { ...page, records: page.records.map((record) => ({ ...emptyFields.get(step.model), ...record })) };
       if (limit !== undefined) limit -= page.count;
       if (offset !== undefined) offset -= page.count;
       after = page.next;
     } while (after !== undefined);
   }
 
-  #parentOf({ model, where: [clause] }: LoginStep): string | undefined {
-    if (typeof this.#helpers.options.advanced?.database?.generateId === "function") return undefined;
+  function parentOf({ model, where: [clause] }: LoginStep): string | undefined {
+    if (typeof helpers.options.advanced?.database?.generateId === "function") return undefined;
     if (clause === undefined || typeof clause.value === "object" || !generatedId.test(String(clause.value)))
       return undefined;
-    const key = this.#schema.foreignKeys.find((each) => each.model === model && each.field === clause.field);
+    const key = schema.foreignKeys.find((each) => each.model === model && each.field === clause.field);
     return key?.parentField === "id" ? key.parent : undefined;
   }
 
   /** Better Auth deletes the expired tokens whenever it looks one up, which must not scan the others. */
-  #expiryBound({ model, where }: LoginStep): number | undefined {
-    const expiry = expiryField(this.#schema, model);
+  function expiryBound({ model, where }: LoginStep): number | undefined {
+    const expiry = expiryField(schema, model);
     const bound = where.find(
       ({ field, operator, connector }) => field === expiry && operator === "lt" && connector !== "OR",
     );
     return bound?.value instanceof Date ? bound.value.getTime() || 0 : undefined;
   }
+
+  return {
+    create: async ({ model, data }) => (await first<typeof data>({ action: "create", model, where: [], set: data }))!,
+    findOne: ({ model, where }) => first({ action: "find", model, where }),
+    findMany: list,
+    count: ({ model, where = [] }) => countAll({ action: "count", model, where }),
+    update: ({ model, where, update }) =>
+      changeOne({ action: "update", model, where, set: update as LoginStep["set"] }),
+    updateMany: ({ model, where, update }) => countAll({ action: "update", model, where, set: update }),
+    incrementOne: ({ model, where, increment, set }) => changeOne({ action: "update", model, where, increment, set }),
+    consumeOne: ({ model, where }) => changeOne({ action: "remove", model, where }),
+    // Like Better Auth's SQL adapters, this deletes every match.
+    async delete({ model, where }) {
+      if (where.length > 0) await countAll({ action: "remove", model, where });
+    },
+    deleteMany: ({ model, where }) => countAll({ action: "remove", model, where }),
+  };
 }
 
 /** Better Auth recognises a duplicate only by the codes of the databases that it knows, so the error also gets that of PostgreSQL. */

@@ -21,14 +21,16 @@ export interface MaceKenAdapterOptions {
   readonly revokeOnChange?: boolean | undefined;
 }
 
+type Reference = readonly [table: string, field: string, parent: string, parentField: string];
+
 /** The references for which the plugins `apiKey` and `sso` declare no foreign key. */
-const undeclaredReferences = [
+const undeclaredReferences: readonly Reference[] = [
   ["apikey", "referenceId", "user", "id"],
   ["apikey", "referenceId", "organization", "id"],
   ["ssoProvider", "organizationId", "organization", "id"],
   // Otherwise the next provider with the same name would open these accounts.
   ["account", "providerId", "ssoProvider", "providerId"],
-] as const;
+];
 
 export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOptions): LoginSchema {
   const tables = Object.keys(helpers.schema);
@@ -46,7 +48,9 @@ export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOp
         sessions,
         impersonations: namesOf(helpers, "session", ["impersonatedBy"]),
         operators: namesOf(helpers, "user", ["banned", "role"]),
-        dependents: dependentsOf(helpers),
+        dependents: undeclaredReferences
+          .filter(([table, field, parent]) => helpers.schema[table]?.fields[field] && parent in helpers.schema)
+          .map((each) => storedReference(helpers, each)),
       },
     }),
     ...(options.expireUnused && {
@@ -82,28 +86,22 @@ function uniqueFieldsOf({ schema, getModelName, getFieldName }: AdapterHelpers, 
   }));
 }
 
-function foreignKeysOf({ schema, getModelName, getFieldName }: AdapterHelpers, table: string): ForeignKey[] {
-  return Object.entries(schema[table]!.fields).flatMap(([field, { references }]) => {
-    if (references === undefined) return [];
-    return {
-      model: getModelName(table),
-      field: getFieldName({ model: table, field }),
-      parent: getModelName(references.model),
-      parentField: getFieldName(references),
-      onDelete: references.onDelete ?? "cascade",
-    };
-  });
+function foreignKeysOf(helpers: AdapterHelpers, table: string): ForeignKey[] {
+  return Object.entries(helpers.schema[table]!.fields).flatMap(([field, { references: to }]) =>
+    to ? { ...storedReference(helpers, [table, field, to.model, to.field]), onDelete: to.onDelete ?? "cascade" } : [],
+  );
 }
 
-function dependentsOf({ schema, getModelName, getFieldName }: AdapterHelpers): Omit<ForeignKey, "onDelete">[] {
-  return undeclaredReferences
-    .filter(([table, field, parent]) => schema[table]?.fields[field] !== undefined && parent in schema)
-    .map(([table, field, parent, parentField]) => ({
-      model: getModelName(table),
-      field: getFieldName({ model: table, field }),
-      parent: getModelName(parent),
-      parentField: getFieldName({ model: parent, field: parentField }),
-    }));
+function storedReference(
+  { getModelName, getFieldName }: AdapterHelpers,
+  [table, field, parent, parentField]: Reference,
+): Omit<ForeignKey, "onDelete"> {
+  return {
+    model: getModelName(table),
+    field: getFieldName({ model: table, field }),
+    parent: getModelName(parent),
+    parentField: getFieldName({ model: parent, field: parentField }),
+  };
 }
 
 /** Returns undefined if this configuration has no such table. */

@@ -63,10 +63,8 @@ export class Autocommit implements StepScope {
   /** Retries run one at a time, or all but one of them would conflict again. Returns the function that ends the lease. */
   async #acquireRetryLease(): Promise<() => void> {
     const previous = this.#lastRetry;
-    let admitNext!: () => void;
-    this.#lastRetry = new Promise((resolve) => {
-      admitNext = resolve;
-    });
+    const { promise, resolve: admitNext } = Promise.withResolvers<void>();
+    this.#lastRetry = promise;
     await previous;
     const timer = setTimeout(admitNext, retryLeaseMs);
     return () => {

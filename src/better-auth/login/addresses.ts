@@ -2,22 +2,13 @@
  * How users prove their address. Nobody chooses a password before that proof, and merely opening a link proves nothing,
  * because a stranger can have it sent.
  */
-import { randomBytes, timingSafeEqual } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import type { BetterAuthOptions, BetterAuthPlugin, GenericEndpointContext, User } from "better-auth";
-import type { Invitation } from "better-auth/plugins/organization";
-import type { LoginContext } from "./context.ts";
+import { invalidLink, type LoginContext } from "./context.ts";
+import { readInvitation } from "./organizations.ts";
+import { postMail } from "./outbox.ts";
 
 const signUpLinkMs = 3_600_000;
-
-interface Link {
-  readonly email: string;
-  readonly invitation?: Invitation & { readonly organizationName: string };
-}
-
-/** Admins can read the ID of an invitation, so only its signature shows that the reader has got the mail. A used link still names its organisation. */
-export function invitationUrl(login: LoginContext, id: string, organizationId: string): string {
-  return `${login.options.siteUrl}/?link=${id}.${login.sign(`invitation ${id}`)}~${organizationId}`;
-}
 
 export function addressOptions(login: LoginContext): BetterAuthOptions {
   return {
@@ -28,14 +19,16 @@ export function addressOptions(login: LoginContext): BetterAuthOptions {
       requireEmailVerification: true,
       revokeSessionsOnPasswordReset: true,
       sendResetPassword: ({ user, url }) =>
-        user.emailVerified ? login.mail({ kind: "resetPassword", to: user.email, url }) : mailSignUp(login, user.email),
+        user.emailVerified
+          ? postMail(login, { kind: "resetPassword", to: user.email, url })
+          : mailSignUp(login, user.email),
       onPasswordReset: ({ user }) => login.guessesOf(user.email).clear(),
     },
     emailVerification: {
       sendOnSignUp: false,
       sendVerificationEmail: ({ user, url }) =>
         user.emailVerified
-          ? login.mail({ kind: "confirmAddress", to: user.email, url })
+          ? postMail(login, { kind: "confirmAddress", to: user.email, url })
           : mailSignUp(login, user.email),
       // This refuses /verify-email for a first address, and the routes of `emailOTP` that confirm or change one.
       beforeEmailVerification: () => Promise.reject(invalidLink(login)),
@@ -45,7 +38,7 @@ export function addressOptions(login: LoginContext): BetterAuthOptions {
       changeEmail: {
         enabled: true,
         sendChangeEmailConfirmation: ({ user, newEmail, url }) =>
-          login.mail({ kind: "changeAddress", to: user.email, newAddress: newEmail, url }),
+          postMail(login, { kind: "changeAddress", to: user.email, newAddress: newEmail, url }),
       },
     },
   };
@@ -62,10 +55,7 @@ export function signUpRoutes(login: LoginContext): NonNullable<BetterAuthPlugin[
       return { status: true };
     }),
     readLink: createAuthEndpoint("/read-link", { ...post, method: ["GET", "POST"] }, async ({ body, query }) => {
-      const token: unknown = (body ?? query)?.token;
-      const userId = await tokenValue(login, "reset-password", token);
-      const user = userId && (await login.find<User>("user", { id: userId }));
-      const link = user ? { email: user.email } : await readLink(login, token);
+      const link = await readLink(login, (body ?? query)?.token, true);
       return { ...link, hasAccount: (await userAt(login, link.email))?.emailVerified === true };
     }),
     finishSignUp: createAuthEndpoint("/sign-up/finish", post, async (call) => {
@@ -110,28 +100,25 @@ async function mailSignUp(login: LoginContext, email: string): Promise<void> {
   const record = { identifier: `sign-up:${token}`, value: email, expiresAt: new Date(Date.now() + signUpLinkMs) };
   await login.internals.internalAdapter.createVerificationValue(record);
   const url = `${login.options.siteUrl}/`;
-  if ((await userAt(login, email))?.emailVerified) await login.mail({ kind: "hasAccount", to: email, url });
-  else await login.mail({ kind: "signUp", to: email, url: `${url}?link=${token}` });
+  if ((await userAt(login, email))?.emailVerified) await postMail(login, { kind: "hasAccount", to: email, url });
+  else await postMail(login, { kind: "signUp", to: email, url: `${url}?link=${token}` });
 }
 
-async function tokenValue(login: LoginContext, kind: string, token: unknown): Promise<string | undefined> {
-  if (typeof token !== "string") throw invalidLink(login);
+async function tokenValue(login: LoginContext, kind: string, token: string): Promise<string | undefined> {
   const record = await login.internals.internalAdapter.findVerificationValue(`${kind}:${token}`);
   return record === null || record.expiresAt < new Date() ? undefined : record.value;
 }
 
-async function readLink(login: LoginContext, token: unknown): Promise<Link> {
-  const address = await tokenValue(login, "sign-up", token);
-  if (address !== undefined) return { email: address };
-  const [, id, signature, named] = /^(.+)\.([\w-]{43})(?:~(.+))?$/.exec(token as string) ?? [];
-  if (id === undefined) throw invalidLink(login);
-  if (!timingSafeEqual(Buffer.from(signature!), Buffer.from(login.sign(`invitation ${id}`)))) throw invalidLink(login);
-  const invitation = await login.find<Invitation>("invitation", { id });
-  if (invitation?.status !== "pending" || invitation.expiresAt < new Date()) throw invalidLink(login, named);
-  const { email, inviterId, organizationId } = invitation;
-  const organization = await login.find<{ name: string }>("organization", { id: organizationId });
-  if (organization === null || (await login.roleOf(inviterId, organizationId)) !== "admin") throw invalidLink(login);
-  return { email, invitation: { ...invitation, organizationName: organization.name } };
+/** Only the token of an invitation has a dot. That of a new password is described, but opens no account here. */
+async function readLink(login: LoginContext, token: unknown, takesReset = false): Promise<{ email: string }> {
+  if (typeof token !== "string") throw invalidLink(login);
+  if (token.includes(".")) return readInvitation(login, token);
+  const userId = takesReset && (await tokenValue(login, "reset-password", token));
+  const email = userId
+    ? (await login.find<User>("user", { id: userId }))?.email
+    : await tokenValue(login, "sign-up", token);
+  if (email === undefined) throw invalidLink(login);
+  return { email };
 }
 
 /** Gives the reader of a link a password and a session. Whoever has made an `unconfirmed` account loses it. */
@@ -159,8 +146,4 @@ async function openAccount(
 
 function userAt(login: LoginContext, email: string): Promise<User | null> {
   return login.find<User>("user", { email });
-}
-
-function invalidLink(login: LoginContext, organizationId?: string): Error {
-  return login.refusal("This link is no longer valid. Ask for a new one.", "INVALID_TOKEN", { organizationId });
 }

@@ -1,9 +1,10 @@
 /** What the parts of `tenantLogin` share: the options, Better Auth, and the state of the running request. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { createHmac, randomUUID } from "node:crypto";
+import { createHmac } from "node:crypto";
 import type { Auth, AuthContext, User, Where } from "better-auth";
 import { type MaceKenAdapter, macekenAdapter } from "../adapter/adapter.ts";
-import type { LoginMail, MailContent, TenantLoginOptions } from "./options.ts";
+import type { TenantLoginOptions } from "./options.ts";
+import type { StoredMail } from "./outbox.ts";
 import { WriteGate } from "./write-gate.ts";
 
 export type BetterAuthApi = typeof import("better-auth/api") & typeof import("better-auth/cookies");
@@ -15,8 +16,8 @@ export class LoginContext {
   readonly options: TenantLoginOptions;
   readonly api: BetterAuthApi;
   /** One object for all tries of a request, with the mails of the current try. Calls of `auth.api` have none. */
-  readonly request = new AsyncLocalStorage<{ mails: LoginMail[]; counter?: RateCounter }>();
-  readonly gate: WriteGate = new WriteGate(() => this.request.getStore());
+  readonly request = new AsyncLocalStorage<{ mails: StoredMail[]; counter?: RateCounter }>();
+  readonly gate = new WriteGate();
   readonly database: MaceKenAdapter;
   /** These two are set when Better Auth has started, which is before any hook runs. */
   auth!: Auth;
@@ -26,18 +27,23 @@ export class LoginContext {
     this.options = options;
     this.api = api;
     const { store, expireUnused } = options;
-    this.database = macekenAdapter(this.gate.guard(store), { expireUnused, revokeOnChange: true });
-  }
-
-  async mail(content: MailContent): Promise<void> {
-    const mail = { ...content, idempotencyKey: randomUUID() };
-    const request = this.request.getStore();
-    if (request === undefined) await this.options.sendMail(mail);
-    else request.mails.push(mail);
+    const guarded = this.gate.guard(store, () => this.request.getStore());
+    this.database = macekenAdapter(guarded, { expireUnused, revokeOnChange: true });
   }
 
   sign(text: string): string {
     return createHmac("sha256", this.options.secret).update(text).digest("base64url");
+  }
+
+  /** Encrypts a value with a key that follows from the login's secret and from `purpose`. */
+  async seal(purpose: string, value: unknown): Promise<string> {
+    const { symmetricEncrypt } = await import("better-auth/crypto");
+    return symmetricEncrypt({ key: this.sign(`secret of a ${purpose}`), data: JSON.stringify(value) });
+  }
+
+  async unseal<T>(purpose: string, data: string): Promise<T> {
+    const { symmetricDecrypt } = await import("better-auth/crypto");
+    return JSON.parse(await symmetricDecrypt({ key: this.sign(`secret of a ${purpose}`), data })) as T;
   }
 
   /** The key is a hash, so that the address is not stored. */
@@ -58,6 +64,10 @@ export class LoginContext {
     return this.internals.adapter.findOne<T>({ model, where: whereEqual(fields) });
   }
 
+  async remove(model: string, fields: Readonly<Record<string, string>>): Promise<void> {
+    await this.internals.adapter.deleteMany({ model, where: whereEqual(fields) });
+  }
+
   async roleOf(userId: string, organizationId: string): Promise<string | undefined> {
     return (await this.find<{ role: string }>("member", { userId, organizationId }))?.role;
   }
@@ -65,6 +75,10 @@ export class LoginContext {
 
 export function loginError(status: number, code: string, message: string, details?: object): Response {
   return Response.json({ code, message, details }, { status });
+}
+
+export function invalidLink(login: LoginContext, organizationId?: string): Error {
+  return login.refusal("This link is no longer valid. Ask for a new one.", "INVALID_TOKEN", { organizationId });
 }
 
 export function whereEqual(fields: Readonly<Record<string, string>>): Where[] {

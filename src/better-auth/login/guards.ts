@@ -3,7 +3,8 @@ import type { BetterAuthOptions, BetterAuthPlugin, GenericEndpointContext, Sessi
 import { revokeOnConfirmation, signUpRoutes } from "./addresses.ts";
 import { checkKeyRoute, hasApiKey } from "./api-keys.ts";
 import { isBanned, type LoginContext } from "./context.ts";
-import { isOwnInvitation, refuseLastAdmin } from "./organizations.ts";
+import { hideInvalid, isOwnInvitation, refuseLastAdmin } from "./organizations.ts";
+import { outboxTables } from "./outbox.ts";
 
 const maxFieldsLength = 8_192;
 /**
@@ -15,6 +16,7 @@ const openToUnconfirmed: readonly RegExp[] = [
   /^\/(read-link|request-password-reset|reset-password|update-user|delete-user)$/,
   /^\/organization\/(?!invite)/,
 ];
+const routesOfInvitees = /^\/organization\/(list-user-invitations|get-invitation)$/;
 
 /** It has to be the last plugin, so that it sees the callers whom the others admit. */
 export function guardPlugin(login: LoginContext): BetterAuthPlugin {
@@ -64,12 +66,17 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
   return {
     id: "maceken",
     init: () => ({ options: { databaseHooks: userHooks(login) } }),
+    schema: outboxTables,
     endpoints: signUpRoutes(login),
     hooks: {
       before: [{ matcher: ({ path }) => path !== "/get-session", handler: before }],
       after: [
         { matcher: hasPassword, handler: after },
         { matcher: ({ path }) => path === "/list-sessions", handler: hideTokens },
+        {
+          matcher: ({ path = "" }) => routesOfInvitees.test(path),
+          handler: createAuthMiddleware((call) => hideInvalid(login, call.context.returned)),
+        },
       ],
     },
   };

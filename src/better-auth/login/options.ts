@@ -39,7 +39,7 @@ export interface TenantLoginOptions<
   readonly roles: readonly Role[];
   /** The roles that may send each message, by names like "orgs.add". Without an `:org`, the role is "user". */
   readonly rights: Readonly<Record<string, readonly (NoInfer<Role> | "user")[]>>;
-  /** Is called after the request's commit, and again for each repetition of the request, so pass on the mail's `idempotencyKey`. */
+  /** Is called after the request's commit, and again after a crash or a failure, so pass on the mail's `idempotencyKey`. */
   readonly sendMail: (mail: LoginMail) => PromiseLike<unknown>;
   /** See `MaceKenAdapterOptions`. */
   readonly expireUnused?: boolean | undefined;

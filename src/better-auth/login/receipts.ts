@@ -1,11 +1,10 @@
 /**
- * Makes a POST with an Idempotency-Key take effect once. Its answer and its mails are stored as a *receipt*, in the request's own
+ * Makes a POST with an Idempotency-Key take effect once. Its answer is stored as a *receipt*, in the request's own
  * transaction. A receipt is encrypted with the key, which is not stored, so the data directory gains no credential and no address.
  */
 import { type LoginContext, loginError } from "./context.ts";
-import type { LoginMail } from "./options.ts";
 
-/** Longer than a page repeats a request, and shorter than a node remembers the keys of the mails. */
+/** Longer than a page repeats a request. */
 const receiptMs = 21 * 3_600_000;
 
 interface Receipt {
@@ -15,7 +14,6 @@ interface Receipt {
   readonly status: number;
   readonly headers: [string, string][];
   readonly text: string;
-  readonly mails: LoginMail[];
 }
 
 /** The condition that finds the receipt of a key. Receipts are among the tokens, which the store deletes when they expire. */
@@ -35,10 +33,7 @@ export async function answerOnce(
   handle: () => Promise<Response>,
 ): Promise<Response> {
   if (key.length < 32) return loginError(400, "INVALID_KEY", "An Idempotency-Key has at least 32 random characters.");
-  const { symmetricDecrypt, symmetricEncrypt } = await import("better-auth/crypto");
   const { api, internals } = login;
-  const { mails } = login.request.getStore()!;
-  const secret = login.sign(`secret of a receipt ${key}`);
   const asksOutcome = url.endsWith("/auth/outcome");
   const cookie = api.parseCookies(headers.get("cookie") ?? "").get(internals.authCookies.sessionToken.name);
   const request = login.sign(`request ${new URL(url).pathname} ${body}`);
@@ -47,12 +42,10 @@ export async function answerOnce(
   async function repeat(): Promise<Response | undefined> {
     const record = await login.find<{ value: string }>("verification", receiptOf(login, key));
     if (record === null) return undefined;
-    const receipt = JSON.parse(await symmetricDecrypt({ key: secret, data: record.value })) as Receipt;
+    const receipt = await login.unseal<Receipt>(`receipt ${key}`, record.value);
     if (receipt.status === 409) return new Response(receipt.text, receipt);
     if (!asksOutcome && receipt.request !== request)
       return loginError(422, "KEY_REUSED", "This Idempotency-Key belongs to another request.");
-    // A crash may have come between the commit and the mails.
-    mails.splice(0, Infinity, ...receipt.mails);
     return receipt.sender === sender ? new Response(receipt.text || null, receipt) : Response.json({});
   }
 
@@ -64,8 +57,8 @@ export async function answerOnce(
   // An earlier try may have committed meanwhile, and be the reason for this refusal.
   else if (!response.ok) return (await repeat()) ?? response;
   const [status, text] = [response.status, await response.clone().text()];
-  const receipt: Receipt = { request, sender, status, headers: [...response.headers], text, mails };
-  const value = await symmetricEncrypt({ key: secret, data: JSON.stringify(receipt) });
+  const receipt: Receipt = { request, sender, status, headers: [...response.headers], text };
+  const value = await login.seal(`receipt ${key}`, receipt);
   const data = { ...receiptOf(login, key), value, expiresAt: new Date(Date.now() + receiptMs) };
   await internals.adapter.create({ model: "verification", data });
   return response;

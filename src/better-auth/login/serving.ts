@@ -1,7 +1,7 @@
 /** Answers the routes of Better Auth. Each request is one transaction, and its mails leave after the commit. */
 import { isRejection } from "maceken";
-import { type LoginContext, loginError, type RateCounter, whereEqual } from "./context.ts";
-import type { LoginMail } from "./options.ts";
+import { type LoginContext, loginError, type RateCounter } from "./context.ts";
+import { deliverMail, type StoredMail } from "./outbox.ts";
 import { loginRoutes, withRetryAfter } from "./rate-limits.ts";
 import { answerOnce, receiptOf } from "./receipts.ts";
 
@@ -41,7 +41,7 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
     const answer = transact(login, work).catch(async (error) => {
       // A tenant refuses its creation after the commit.
       if (key && isRejection(error) && !/^(MK|LOGIN)_/.test(String(error.code)))
-        await login.internals.adapter.deleteMany({ model: "verification", where: whereEqual(receiptOf(login, key)) });
+        await login.remove("verification", receiptOf(login, key));
       throw error;
     });
     const response = await withTimeout(answer.catch((error) => failureAnswer(request, error)));
@@ -75,11 +75,10 @@ function failureAnswer({ url }: Request, error: unknown): Response {
 
 /** The work goes on after the timeout. */
 function withTimeout(answer: Promise<Response>): Promise<Response> {
-  return new Promise((resolve, reject) => {
-    const giveUp = (): void => resolve(loginError(503, "UNAVAILABLE", "This takes too long, but may still succeed."));
-    const timer = setTimeout(giveUp, timeoutMs);
-    answer.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
+  const { promise: late, resolve } = Promise.withResolvers<Response>();
+  const giveUp = (): void => resolve(loginError(503, "UNAVAILABLE", "This takes too long, but may still succeed."));
+  const timer = setTimeout(giveUp, timeoutMs);
+  return Promise.race([answer, late]).finally(() => clearTimeout(timer));
 }
 
 /**
@@ -95,7 +94,7 @@ function keepSessionCookie(headers: Headers): void {
 /** Runs `work` as one transaction, and then sends the mails of the try that has committed. */
 export async function transact<T>(login: LoginContext, work: () => Promise<T>): Promise<T> {
   if (login.request.getStore() !== undefined) return login.database.atomically(work);
-  const request = { mails: [] as LoginMail[] };
+  const request = { mails: [] as StoredMail[] };
   let tries = 0;
   let endHold: (() => void) | undefined;
   function attempt(): Promise<T> {
@@ -107,7 +106,7 @@ export async function transact<T>(login: LoginContext, work: () => Promise<T>): 
   }
   const result = await login.request.run(request, () => login.database.atomically(attempt)).finally(() => endHold?.());
   const isUndone = result instanceof Response && result.status >= 500;
-  if (!isUndone) for (const mail of request.mails.splice(0)) await login.options.sendMail(mail);
+  if (!isUndone) for (const mail of request.mails.splice(0)) await deliverMail(login, mail);
   return result;
 }
 

@@ -9,6 +9,7 @@ import { LoginContext, loginError } from "./context.ts";
 import { guardPlugin } from "./guards.ts";
 import { mergeOptions, siteOptions, type TenantLoginOptions } from "./options.ts";
 import { organizationOptions } from "./organizations.ts";
+import { watchOutbox } from "./outbox.ts";
 import { withAddressLimits, withKeyPeriods } from "./rate-limits.ts";
 import { answerLogin, transact } from "./serving.ts";
 
@@ -61,6 +62,7 @@ export async function tenantLogin<Role extends string, Plugins extends readonly 
   const rules = { ...siteOptions(login.options), ...addressOptions(login), database, plugins };
   login.auth = betterAuth(withAddressLimits(login, mergeOptions<Auth["options"]>(rules, options.betterAuth)));
   login.internals = await login.auth.$context;
+  watchOutbox(login);
   const answer = toNodeHandler((request) => answerLogin(login, request));
 
   return {
@@ -114,14 +116,11 @@ function checkLoginOptions(options: TenantLoginOptions): void {
   validateOptions("tenantLogin", options, loginOptionTypes);
   const { name, siteUrl, secret, roles, rights, plugins, store, guesses, sendMail } = { ...options };
   const needs: Record<string, boolean> = {
-    "a `name` and `rights`": typeof name === "string" && typeof rights === "object",
-    "the functions `store`, `guesses` and `sendMail`": [store, guesses, sendMail].every(
-      (each) => typeof each === "function",
-    ),
+    "a `name` and `rights`": name !== undefined && rights !== undefined,
+    "the functions `store`, `guesses` and `sendMail`": [store, guesses, sendMail].every(Boolean),
     "a `siteUrl` that begins with http:// or https://": /^https?:\/\//.test(siteUrl) && URL.canParse(siteUrl),
-    "a `secret` of at least 32 characters": typeof secret === "string" && secret.length >= 32,
-    '`roles` with "admin", and without "user"':
-      Array.isArray(roles) && roles.includes("admin") && !roles.includes("user"),
+    "a `secret` of at least 32 characters": secret?.length >= 32,
+    '`roles` with "admin", and without "user"': roles?.includes("admin") && !roles.includes("user"),
     "the option `organization` instead of that plugin": !plugins?.some(({ id }) => id === "organization"),
   };
   for (const [need, isMet] of Object.entries(needs))

@@ -8,30 +8,22 @@ import type { LoginsClient } from "../adapter/adapter.ts";
 const maxHoldMs = 2_000;
 
 export class WriteGate {
-  readonly #currentRequest: () => object | undefined;
   #hold: { readonly request: object; readonly ended: Promise<void> } | undefined;
-
-  constructor(currentRequest: () => object | undefined) {
-    this.#currentRequest = currentRequest;
-  }
 
   /** Retries run one at a time, so there is one holder. Returns the function that ends the hold. */
   hold(request: object): () => void {
-    let end!: () => void;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     this.#hold = { request, ended };
     setTimeout(end, maxHoldMs).unref();
     return end;
   }
 
-  guard(connect: LoginsClient): LoginsClient {
+  guard(connect: LoginsClient, currentRequest: () => object | undefined): LoginsClient {
     return (options) => ({
       read: (step) => connect(options).read(step),
       unchanged: (versions, stamp) => connect(options).unchanged(versions, stamp),
       write: async (batch) => {
-        if (!batch.isTrial && this.#hold?.request !== this.#currentRequest()) await this.#hold?.ended;
+        if (!batch.isTrial && this.#hold?.request !== currentRequest()) await this.#hold?.ended;
         return connect(options).write(batch);
       },
     });

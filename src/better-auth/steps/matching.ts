@@ -43,22 +43,11 @@ function satisfies(record: LoginRecord, { field, value, operator = "eq", mode }:
   // An object from a request may have no `toString`, and would make the operators below throw.
   if (typeof actual === "object" && !Array.isArray(actual)) return false;
   if (typeof wanted === "object") return false;
-  switch (operator) {
-    case "lt":
-      return actual < wanted;
-    case "lte":
-      return actual <= wanted;
-    case "gt":
-      return actual > wanted;
-    case "gte":
-      return actual >= wanted;
-    case "contains":
-      return String(actual).includes(String(wanted));
-    case "starts_with":
-      return String(actual).startsWith(String(wanted));
-    case "ends_with":
-      return String(actual).endsWith(String(wanted));
-    default:
-      return false;
-  }
+  if (operator === "lt") return actual < wanted;
+  if (operator === "lte") return actual <= wanted;
+  if (operator === "gt") return actual > wanted;
+  if (operator === "gte") return actual >= wanted;
+  if (operator === "contains") return String(actual).includes(String(wanted));
+  if (operator === "starts_with") return String(actual).startsWith(String(wanted));
+  return operator === "ends_with" && String(actual).endsWith(String(wanted));
 }

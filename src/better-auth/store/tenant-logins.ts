@@ -134,17 +134,23 @@ export abstract class TenantLogins extends Logins {
   }
 }
 
-/** Invitations are seen by their recipient, and by the admins of their organisation. */
+/** An invitation is seen by the admins of its organisation, and by its recipient, for whom its sender's role decides whether it holds. */
 function usersWhoSee(realm: string, model: string, record: LoginRecord): unknown[] {
-  const find = (kind: string, field: string, value: unknown): LoginRecord[] =>
-    indexedRecords(realm, kind, [{ field, value }]);
-  const membersOf = (org: unknown): LoginRecord[] => find("member", "organizationId", org);
-  if (model === "user") return [record.id];
-  if (model === "session" || model === "member") return [record["userId"]];
-  if (model === "organization") return membersOf(record.id).map(({ userId }) => userId);
-  if (model !== "invitation") return [];
-  const admins = membersOf(record["organizationId"]).filter(({ role }) => role === "admin");
-  return [...admins.map(({ userId }) => userId), ...find("user", "email", record["email"]).map(({ id }) => id)];
+  const find = (kind: string, fields: object): LoginRecord[] =>
+    indexedRecords(
+      realm,
+      kind,
+      Object.entries(fields).map(([field, value]) => ({ field, value })),
+    );
+  const members = (fields: object): unknown[] => find("member", fields).map(({ userId }) => userId);
+  const recipient = ({ email }: LoginRecord): unknown[] => find("user", { email }).map(({ id }) => id);
+  const invited = (fields: object): unknown[] => find("invitation", fields).flatMap(recipient);
+  const { id, userId, organizationId } = record;
+  if (model === "user") return [id];
+  if (model === "session") return [userId];
+  if (model === "member") return [userId, ...invited({ organizationId, inviterId: userId })];
+  if (model === "organization") return [...members({ organizationId: id }), ...invited({ organizationId: id })];
+  return model === "invitation" ? [...members({ organizationId, role: "admin" }), ...recipient(record)] : [];
 }
 
 function currentMember(realm: string, id: LoginRecord["id"]): TenantMember | undefined {

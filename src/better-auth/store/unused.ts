@@ -28,11 +28,8 @@ export function unusedExpirySteps({ unused }: LoginSchema, now: number): LoginSt
   if (unused === undefined) return [];
   const markers: LoginStep = { action: "remove", model: unusedModel, where: [], expiresBefore: now, isBulk: true };
   if (unused.invitations === undefined) return [markers];
-  const { model, expiresAt } = unused.invitations;
-  return [
-    markers,
-    { action: "remove", model, where: [{ field: expiresAt, operator: "lt", value: now }], isBulk: true },
-  ];
+  const where = [{ field: unused.invitations.expiresAt, operator: "lt", value: now }];
+  return [markers, { action: "remove", model: unused.invitations.model, where, isBulk: true }];
 }
 
 /** The steps that follow from an expired marker. They check again, because an older release removes no markers. */

@@ -6,13 +6,14 @@
 import { statfsSync } from "node:fs";
 import { type DurablePromise, pending } from "../../async/durable-promise.ts";
 import { firstLine, MaceKenError } from "../../base/error.ts";
-import { formatName, splitHandler } from "../../base/service-key.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import { namedKey } from "../../observe/key-table.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { waitText } from "../../observe/format/phrase.ts";
 import { suspendedCallReport } from "../../observe/state/suspended.ts";
@@ -84,7 +85,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   found.push(...lateArchive(watched.figures().log?.archive, nowMs));
   found.push(...(await awayPeers(kernel)));
   found.push(...(await mismatchReports(kernel)).slice(0, 2 * maxOfKind).map(mismatchNotice));
-  found.push(...failingHandlers(watch.failing, nowMs));
+  found.push(...failingHandlers(kernel, watch.failing, nowMs));
   found.push(...slowHandlers(kernel, watch.lately, nowMs));
   found.push(...(await failingEffects(kernel)));
   found.push(...pausedEffects(kernel));
@@ -308,13 +309,13 @@ export function* peerNames({ channels, options: { peering } }: KernelView): Iter
   for (const peer of new Set([...peering.listed, ...peering.dials])) if (channels.get(peer) === undefined) yield peer;
 }
 
-function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
+function failingHandlers({ keys: { kinds } }: KernelView, failing: FailingHandlers, nowMs: number): Attention[] {
   const all = failing.lately(nowMs);
   const found = all.slice(0, maxOfKind).map(({ group, handlers, count, sinceMs, lastMs, error }): Attention => {
     const keyCount = `${handlers.length === maxFailing ? "at least " : ""}${handlers.length}`;
     const keys = handlers
       .slice(0, 5)
-      .map((handler) => formatName(handler.split(" of ")[1] ?? splitHandler(handler).service));
+      .map((handler) => namedKey(kinds, handler.split(" of ")[1] ?? splitHandler(handler).service).path);
     const times = count === 1 ? "once" : `${count} times in ${span(lastMs - sinceMs)}`;
     return {
       level: "warn",

@@ -42,6 +42,8 @@ export interface Overview extends KeyFigures {
   readonly name: string;
   readonly version: number;
   readonly services: readonly string[];
+  /** The present name of each kind, by the one that its keys are stored under. That is empty for the keys of `wasUnnamed`. */
+  readonly kindNames: Readonly<Record<string, string>>;
   /** How many keyed services there are; absent if the app has none. */
   readonly keys?: number | undefined;
   /** When this was read, and how long the process has run. */

@@ -5,6 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import { spacesOf } from "../../turn/sorted/all-key-names.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
@@ -101,6 +102,9 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     name: kernel.options.name,
     version: state.version,
     services: Array.from(state.services.keys()).slice(0, maxServices),
+    kindNames: Object.fromEntries(
+      [...kernel.keys.kinds.all.values()].flatMap((kind) => spacesOf(kind).map((space) => [space, kind.name])),
+    ),
     keys: state.keyed && totals.keys,
     ...keyFigures(kernel),
     atMs,

@@ -145,9 +145,9 @@ function turnsUpTo(
     const turn = select(whole);
     if (turn === undefined) continue;
     if (turns.length === max) from = turns.shift()!.turn + 1;
-    const { asleep: _, ...shown } = turn;
     turns.push({
-      ...shown,
+      ...turn,
+      asleep: turn.asleep?.slice(0, 1) ?? [],
       changes: turn.changes.slice(0, maxChangesPerTurn),
       kept: turn.kept.slice(0, maxChangesPerTurn),
     });

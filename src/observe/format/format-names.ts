@@ -23,7 +23,8 @@ const errorIntroductions = [
 /** The message of a program's error, which lasts to the end of its line. */
 const programError = `(?:${errorIntroductions.map(({ source }) => source).join("|")})(?!${ownError.source}).*`;
 /** The program's texts are matched only to be skipped. */
-const pieces = new RegExp(`${quotedString.source}|${regExpLiteral.source}|${programError}|([\\w.-]+)`, "g");
+export const programTexts = `${quotedString.source}|${regExpLiteral.source}|${programError}`;
+const pieces = new RegExp(`${programTexts}|([\\w.-]+)`, "g");
 /** The node's own messages about a key have its name as their first argument. */
 const keyOfUpkeep = /(?<=#keys\.\w+\()"([\w.-]+)"/g;
 /** No stored name is longer, even with a method behind it. */

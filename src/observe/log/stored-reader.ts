@@ -30,7 +30,7 @@ export class StoredReader implements SortedReader {
       why = "the node has merged their files since";
     else return;
     this.#refusal = new MaceKenError("MK_USAGE", `the log no longer has the sleeping keys of turn ${turn}: ${why}`, {
-      remedy: `Choose a later turn. If the node has an archive, restore that turn into a new directory, and read it there: \`maceken restore ARCHIVE DIR --at ${turn}\`.`,
+      remedy: `Choose a later turn, or read what has changed in the key's history or its turns. If the node has an archive, restore that turn into a new directory, and read it there: \`maceken restore ARCHIVE DIR --at ${turn}\`.`,
     });
   }
 
