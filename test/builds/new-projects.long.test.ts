@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { faintTexts } from "../lib/contrast.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { lacksNext, NextProject } from "./next-project.ts";
@@ -70,6 +71,7 @@ for (const framework of [undefined, "express", "hono", "next"]) {
     await click("#orders li button");
     await shows(/No\. 1\b[^]*shipped/);
     if (framework === undefined) {
+      assert.deepEqual(await faintTexts(browser), []);
       await demandOnlyThePage(url);
       await browser.visit(await browser.evaluate("document.querySelector('#orders li a').href"));
       await shows(/History of customers\/ann\/orders\/1[^]*create[^]*ship[^]*isShipped = true/);
