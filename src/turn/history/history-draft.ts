@@ -78,6 +78,8 @@ export class KeyDraft {
   /** The replies of its calls, and the one that its handler has returned. */
   readonly replies: ReplyState[] = [];
   readonly effects: EffectState[] = [];
+  /** Those that a later input will settle. */
+  readonly promises: DurablePromise[] = [];
   /** One for each service that has run under the key's name. The call of a key that has ended may reach its successor. */
   readonly snapshots: FieldSnapshot[] = [];
   /** The key did not exist before the turn. */
@@ -151,6 +153,7 @@ export class KeyDraft {
 
   /** Looks for secrets in the variables of the functions that wait for the promise, and in the arguments of their handlers. */
   learnFromWaiters(promise: DurablePromise): void {
+    this.secrets.learn(promise.secrets ?? []);
     let needsHandlers = false;
     for (const waiter of waitersAbove(promise)) {
       const locals = isFrame(waiter) ? localsOf(waiter) : {};
@@ -177,8 +180,22 @@ export class KeyDraft {
       const secrets = this.secrets.findIn(effect.args);
       if (secrets.length > 0) touch(effect).secrets = secrets;
     }
+    if (!this.secrets.isEmpty) this.#noteSecretsOfWaiters();
     const isCut = this.isCut || snapshots.some(({ isPartial }) => isPartial);
     if (this.rows.length > 0 && isCut) this.rows[0]![0] |= rowFlag.cut;
+  }
+
+  /** A variable may quote a secret whose own variable is no longer stored, so the next turn could not recognise it. */
+  #noteSecretsOfWaiters(): void {
+    const found = new Map<object, string[]>();
+    const secretsOf = (frame: object): string[] =>
+      found.getOrInsertComputed(frame, () =>
+        Object.values(localsOf(frame)).flatMap((each) => this.secrets.findIn(each)),
+      );
+    for (const promise of this.promises) {
+      const secrets = new Set([...waitersAbove(promise)].filter(isFrame).flatMap(secretsOf));
+      if (secrets.size > 0) touch(promise).secrets = [...secrets];
+    }
   }
 }
 
@@ -303,7 +320,12 @@ export class HistoryDraft {
     if (reply instanceof EventState) this.#current?.addPlain("wait", [reply.call, "event"], []);
   }
 
-  noteSleep(id: number, delayMs: number): void {
+  notePromise(promise: DurablePromise): void {
+    this.#current?.promises.push(promise);
+  }
+
+  noteSleep(sleep: DurablePromise, id: number, delayMs: number): void {
+    this.notePromise(sleep);
     this.#current?.addPlain("wait", [id, "sleep"], [delayMs]);
   }
 
@@ -367,4 +389,5 @@ const saveRows = saverOf<KeyDraft>({
   snapshots: "kept",
   secrets: "kept",
   effects: "truncated",
+  promises: "truncated",
 });

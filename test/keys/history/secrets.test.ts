@@ -43,12 +43,15 @@ class Vault extends Service {
 }
 
 const names =
-  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater register go unrecorded rotate".split(
+  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater register go unrecorded rotate copied copiedResult".split(
     " ",
   );
 
 class Account extends Service<typeof effects> {
-  static readonly messages = Object.fromEntries(names.map((name) => [name, { creates: true }]));
+  static readonly messages = {
+    ...Object.fromEntries(names.map((name) => [name, { creates: true }])),
+    copiedToField: { creates: true, failure: "hold" } as const,
+  };
   value: unknown;
   email = "";
   apiKey = "";
@@ -82,6 +85,23 @@ class Account extends Service<typeof effects> {
   async later(input: { password: string }) {
     await this.turn.sleep(1);
     await this.turn.outside("post", { text: `it is ${input.password}` });
+  }
+  /** In these three, no variable has the secret under a hidden name after the wait. */
+  async copied(password: string) {
+    const text = `it is ${password}`;
+    await this.turn.sleep(1);
+    await Promise.all([this.turn.outside("post", "first"), this.turn.sleep(1)]);
+    await this.turn.outside("post", text);
+  }
+  async copiedResult() {
+    const text = `it is ${await this.turn.outside("fetchToken")}`;
+    await this.turn.outside("post", "first");
+    await this.turn.outside("post", text);
+  }
+  async copiedToField(password: string) {
+    this.value = `it is ${password}`;
+    await this.turn.sleep(1);
+    await this.turn.outside("post", this.value);
   }
   job(password: string) {
     this.turn.schedule(this.#check, 1, password);
@@ -204,6 +224,17 @@ test("the names of parameters count, and their values stay hidden where the call
   for (const id of ["1", "2", "3", "other"]) assert.doesNotMatch(await text(id), /s3cr3t|first/);
   assert.match(await text("1"), /effect post \[{"text":"it is \[hidden\]"}\]/);
   assert.match(await text("1"), /effect plain \["ann","\[hidden\]"\]/);
+});
+
+test("a secret stays hidden in later turns, when only a variable with a harmless name quotes it", async () => {
+  await account("copy").copied(secret);
+  await account("result").copiedResult();
+  for (const id of ["copy", "result"]) assert.match(await text(id), /effect post \["it is \[hidden\]"\]/);
+});
+
+test("a call that stores its arguments masks their secrets in each of its turns", async () => {
+  await account("field").copiedToField(secret);
+  assert.match(await text("field"), /effect post \["it is \[hidden\]"\]/);
 });
 
 test("an error does not quote a secret, and a Rejection has its code", async () => {
