@@ -3,9 +3,9 @@
  * stored objects have in the field (heap/loading/field-risks.ts).
  */
 import { bare, isFunction, type Node } from "../text/ast.ts";
-import type { InitialKind } from "../writes/barrier-contract.ts";
+import type { ValueKind } from "../../base/compiler-contract.ts";
 
-const kindOfMaker: ReadonlyMap<string, InitialKind> = new Map([
+const kindOfMaker: ReadonlyMap<string, ValueKind> = new Map([
   ["Array", "array"],
   ["Array.from", "array"],
   ["Array.of", "array"],
@@ -14,7 +14,7 @@ const kindOfMaker: ReadonlyMap<string, InitialKind> = new Map([
   ["Object.fromEntries", "record"],
 ]);
 
-export function valueKindOf(value: Node): InitialKind | undefined {
+export function valueKindOf(value: Node): ValueKind | undefined {
   const node = bare(value);
   if (isFunction(node)) return "function";
   if (node.type === "ArrayExpression") return "array";

@@ -2,12 +2,12 @@
  * Finds the fields that the method `upgraded` of a class reads and may change, so that a start rebuilds only the lists that read those. It
  * also finds the versions for which the method does anything at all.
  */
-import { bare, called, isFunction, keyName, type Node } from "../text/ast.ts";
+import { bare, called, isFunction, type Node, keyName } from "../text/ast.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
-import type { UpgradedAccess } from "../writes/barrier-contract.ts";
 import { effectOfCall, returnsNoObject } from "./call-effects.ts";
 import { FunctionTree, propertyNameOf } from "./function-tree.ts";
 import { isVersion, versionBoundOf } from "./version-guards.ts";
+import type { HookAccess } from "../../base/compiler-contract.ts";
 
 /** These members of `this.turn` take a continuation first, which runs in a later turn. */
 const postponing: readonly string[] = ["schedule", "every", "send"];
@@ -50,9 +50,9 @@ interface Analysis {
   readonly definition: Node;
   readonly ref: MacekenImports;
   readonly primitives: ReadonlySet<string | undefined>;
-  readonly accesses: UpgradedAccess[];
+  readonly accesses: HookAccess[];
   /** The reads that may pass on an object. They count as mutations if the code changes any object but the service. */
-  readonly passed: UpgradedAccess[];
+  readonly passed: HookAccess[];
   /** The bounds of the places that may change such an object. */
   readonly changes: number[];
   /** The methods and getters that were visited, with their bounds. */
@@ -119,7 +119,7 @@ class MethodVisitor {
     return this.#callerBound ?? versionBoundOf(this.#tree, node);
   }
 
-  #add(kind: UpgradedAccess["kind"], node: Node, name?: string): UpgradedAccess {
+  #add(kind: HookAccess["kind"], node: Node, name?: string): HookAccess {
     const access = accessOf(kind, name, this.#boundOf(node));
     this.#analysis.accesses.push(access);
     return access;
@@ -258,6 +258,6 @@ class MethodVisitor {
   }
 }
 
-function accessOf(kind: UpgradedAccess["kind"], name: string | undefined, upTo: number): UpgradedAccess {
+function accessOf(kind: HookAccess["kind"], name: string | undefined, upTo: number): HookAccess {
   return { kind, name, upTo: upTo === Infinity ? undefined : upTo };
 }

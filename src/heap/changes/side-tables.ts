@@ -5,11 +5,12 @@
  * objects whose class does not use the table in this way are a cache: they are neither stored nor undone. Some
  * compilers use hidden properties instead of tables.
  */
-import type { ClassMembers, ClassRecord, TableEntry } from "../classes/class-record.ts";
+import type { ClassMembers, ClassRecord } from "../classes/class-record.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import { shapeIn } from "../objects/mark.ts";
 import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { touch, writeObserver } from "./barrier.ts";
+import type { TableEntry } from "../../base/compiler-contract.ts";
 
 type Table = WeakMap<object, unknown> | WeakSet<object>;
 

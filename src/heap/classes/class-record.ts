@@ -9,51 +9,17 @@ import { builtInOfPrototype } from "../../codec/built-in.ts";
 import type { ValueCodec } from "../../codec/value-codec.ts";
 import type { ModuleInstance } from "./module-instances.ts";
 import { ownRenamedFields, type RenamedField } from "./renamed-fields.ts";
+import type { ClassInfo } from "../../base/compiler-contract.ts";
 
 export type Class = (abstract new (
   ...args: never[]
 ) => object) & { readonly prototype: object; readonly persistentName?: string };
 
-/** A WeakMap or WeakSet with state of a class: compile/writes/barrier-contract.ts. */
-export type TableEntry = readonly [name: string, table: unknown, how?: 1 | 2 | (() => object)];
-
 /** Makes the value of a field for the object that it gets as `this`. */
 type Initialiser = (this: object) => unknown;
 
-/** What the initialiser of a field makes. It is `InitialKind` in compile/writes/barrier-contract.ts. */
-export type ValueKind = "array" | "Map" | "Set" | "record" | "function";
-
-/** One thing that `upgraded(from)` may do. It is `UpgradedAccess` in compile/writes/barrier-contract.ts. */
-export interface HookAccess {
-  readonly kind: "read" | "write" | "mutate" | "nested" | "super" | "any";
-  readonly name?: string | undefined;
-  readonly upTo?: number | undefined;
-}
-
-/** What the compiler says about the members of a class. It is `ClassInfo` in compile/writes/barrier-contract.ts. */
-export interface ClassMembers {
-  readonly privates?:
-    | {
-        readonly names: readonly string[];
-        /** What paths to a value show, if not the names. */
-        readonly labels?: readonly string[];
-        has(object: object): boolean;
-        get(object: object): unknown[];
-        set(object: object, values: readonly unknown[]): void;
-      }
-    | undefined;
-  readonly methods?: Readonly<Record<string, (object: object) => (...args: never[]) => unknown>>;
-  readonly volatiles?: Readonly<Record<string, Initialiser>>;
-  /** Each volatile field of the class begins with a value that depends on nothing, such as a literal or an empty collection. */
-  readonly literalVolatiles?: true;
-  /** Accessors for the private volatile fields, for the model checker. */
-  readonly volatilePrivates?: Readonly<
-    Record<string, { get(object: object): unknown; set(object: object, value: unknown): void }>
-  >;
-  /** Declared instance fields that persist, in order, private ones with "#". */
-  readonly fields?: readonly string[] | undefined;
-  /** Some fields have computed names, which may be symbols. */
-  readonly computed?: true;
+/** What the compiler says about the members of a class, and what the runtime adds. */
+export interface ClassMembers extends ClassInfo {
   /**
    * For a class that declares no fields, such as that of a suspended call's frame: descriptions that the log keeps with
    * the class, for programs that no longer have it.
@@ -61,38 +27,8 @@ export interface ClassMembers {
   readonly notes?: () => readonly string[];
   /** If this returns false, the objects that were stored with these notes are loaded with a stand-in. */
   readonly fitsNotes?: (stored: readonly string[]) => boolean;
-  /** Names that a minifier has chosen (lasting-names.ts). */
-  readonly minified?: readonly string[];
-  /** What earlier versions of MaceKen called the class and its private fields. */
-  readonly former?: { readonly names: readonly string[]; readonly privates: Readonly<Record<string, string>> };
-  /** The initialisers of the fields that have one. */
-  readonly initialisers?: () => Readonly<Record<string, Initialiser>>;
-  /** The fields whose initialisers give every object the same value, or an empty collection of its own. */
-  readonly uniform?: readonly string[];
-  /** What the initialisers of fields make, as far as their text shows it. */
-  readonly kinds?: Readonly<Record<string, ValueKind>>;
-  /** The declared types of the parameters of the class's own methods: `DeclaredTypes` of base/declared-types.ts as JSON. */
-  readonly types?: string;
-  /** Whether the class is defined inside a function. */
-  readonly local?: true;
   /** The instances hold the contents of values that this codec has encoded (encoded-values.ts). */
   readonly codec?: ValueCodec;
-  /** Public fields that the constructor makes by statements, in order. */
-  readonly assigned?: readonly string[];
-  /** Fields that the constructor sets, without an initialiser in the class (constructed-fields.ts). */
-  readonly constructed?: readonly string[];
-  /** The methods that the constructor calls on the object. */
-  readonly calls?: readonly string[];
-  /** Further fields that methods set, by the method's name. */
-  readonly sets?: Readonly<Record<string, readonly string[]>>;
-  /** The class's own method `upgraded`, and what it does. */
-  readonly upgraded?: {
-    readonly method: unknown;
-    readonly callees: Readonly<Record<string, unknown>>;
-    readonly accesses: readonly HookAccess[];
-    readonly stepsUpTo?: number;
-  };
-  readonly tables?: () => readonly TableEntry[];
   /** Adds the private members that are in tables and hold no state (side-tables.ts). */
   readonly revive?: (object: object) => void;
   /** Names of hidden properties that hold private fields. */

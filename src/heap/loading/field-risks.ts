@@ -4,7 +4,7 @@
  * its initialiser makes. The *shapes*, which describe the classes as they were stored, say which objects to examine, so
  * objects of unchanged classes cost nothing. The caller asks again at the end of the first turn, which may have repaired them.
  */
-import type { ClassRecord, ValueKind } from "../classes/class-record.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { type ConstructedFields, isLeftSince, wasConstructed } from "../classes/constructed-fields.ts";
 import type { Properties } from "../objects/own-properties.ts";
@@ -21,6 +21,7 @@ import {
 } from "./field-moves.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
 import type { ClassChange } from "./outdated-objects.ts";
+import type { ValueKind } from "../../base/compiler-contract.ts";
 
 export type FieldRisk = { readonly className: string } & (
   | {

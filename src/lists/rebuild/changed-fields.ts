@@ -2,7 +2,6 @@
  * Finds out whether a start changes what a list reads. Properties are told apart by their names alone, at any depth, so it does not matter
  * by which path the code reaches an object.
  */
-import type { HookAccess } from "../../heap/classes/class-record.ts";
 import { classOf } from "../../heap/classes/class-registry.ts";
 import { findField } from "../../heap/loading/field-moves.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
@@ -10,6 +9,7 @@ import { type Slice, slices, type SliceStamp } from "../../service/list.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { Service } from "../../service/service.ts";
 import { isOfFrame, isShapeOfProgram } from "../../turn/sorted/code-tags.ts";
+import type { HookAccess } from "../../base/compiler-contract.ts";
 
 export type ChangedNames = readonly string[] | "all";
 

@@ -6,7 +6,7 @@
 import type { CallFrame } from "../../async/call-frame.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";
-import { type ClassRecord, isOfLibrary, type ValueKind } from "../../heap/classes/class-record.ts";
+import { type ClassRecord, isOfLibrary } from "../../heap/classes/class-record.ts";
 import { allClasses, classCount, classOf, classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -22,6 +22,7 @@ import {
 } from "../../service/parameters.ts";
 import { Service } from "../../service/service.ts";
 import type { NodeState } from "./node-state.ts";
+import type { ValueKind } from "../../base/compiler-contract.ts";
 
 type Table<T> = Readonly<Record<string, T>>;
 
