@@ -10,7 +10,7 @@ import { MaceKenError } from "../base/error.ts";
 import { buildUrl } from "../base/package-location-node.ts";
 import { compileForBundler } from "./compile-for-bundler.ts";
 import { afterDirectives, type Node } from "./text/ast.ts";
-import { nearestPackage } from "./text/class-path.ts";
+import { packageOfModule } from "./text/class-path.ts";
 import { isDependency } from "./text/module-format.ts";
 import { withAnsweredErrors } from "./next-routes.ts";
 import { watchedFiles } from "./types/type-files.ts";
@@ -110,15 +110,12 @@ const forReact = new Map<string, boolean>();
 /** Whether the file belongs to a library of components, which are often large. */
 function isForReact(filename: string): boolean {
   if (!isDependency(filename)) return false;
-  let found = nearestPackage(dirname(filename));
-  while (found !== undefined && found.name === undefined) found = nearestPackage(dirname(found.directory));
-  if (found === undefined) return false;
-  if (!forReact.has(found.directory)) {
+  const found = packageOfModule(filename);
+  if (found?.name === undefined) return false;
+  return forReact.getOrInsertComputed(found.directory, (directory) => {
     const { peerDependencies: peers = {}, peerDependenciesMeta: meta = {} } = JSON.parse(
-      readFileSync(join(found.directory, "package.json"), "utf8").trimStart(),
+      readFileSync(join(directory, "package.json"), "utf8").trimStart(),
     ) as Partial<Record<"peerDependencies" | "peerDependenciesMeta", Record<string, { optional?: boolean }>>>;
-    const needs = (name: string): boolean => name in peers && meta[name]?.optional !== true;
-    forReact.set(found.directory, needs("react") || needs("next"));
-  }
-  return forReact.get(found.directory)!;
+    return ["react", "next"].some((name) => name in peers && meta[name]?.optional !== true);
+  });
 }

@@ -16,7 +16,6 @@ const root = scratchDirectory("encodings");
 const text = `// Grüße\nexport class Shop { name: string = "Zoë"; }\n`;
 const compiler = new SourceCompiler(new CompileCache(undefined), {
   version: "",
-  dependencyMaps: false,
   earlierMaps: false,
 });
 

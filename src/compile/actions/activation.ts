@@ -4,7 +4,7 @@
  * piece, through variables, or in a helper.
  */
 import { type LiteralValue, traitOfLiteral } from "../../base/frame-class.ts";
-import { bare, called, forEachChild, isFunction, keyName, type Node, rootOf, suspends } from "../text/ast.ts";
+import { bare, called, forEachChild, isFunction, type Node, rootOf, suspends, keyName } from "../text/ast.ts";
 import { type Scope, Scopes, type Variable } from "../text/scopes.ts";
 
 /** The variables of an outermost function with their uses, and the parent of each of its nodes. */
@@ -13,13 +13,11 @@ export class FunctionIndex extends Scopes {
   readonly parents = new Map<Node, Node>();
 
   static of(outermost: Node): FunctionIndex {
-    let index = FunctionIndex.#known.get(outermost);
-    if (index === undefined) {
-      index = new FunctionIndex();
+    return FunctionIndex.#known.getOrInsertComputed(outermost, () => {
+      const index = new FunctionIndex();
       index.#visit(outermost, undefined);
-      FunctionIndex.#known.set(outermost, index);
-    }
-    return index;
+      return index;
+    });
   }
 
   #visit(node: Node, scope: Scope | undefined): void {
@@ -131,9 +129,8 @@ export class Activation {
     const variable = this.index.meaning.get(use)!;
     const origin = this.#originOf(variable, use);
     if (origin === undefined) return this.site === undefined ? [variable.field] : [];
-    if (!this.#traits.has(variable))
-      this.#traits.set(variable, [...origin.activation.traitsOf(origin.node), ...origin.keys.map((key) => `.${key}`)]);
-    return this.#traits.get(variable)!;
+    const find = (): string[] => [...origin.activation.traitsOf(origin.node), ...origin.keys.map((key) => `.${key}`)];
+    return this.#traits.getOrInsertComputed(variable, find);
   }
 
   /** Only a declaration before the use counts, so there are no cycles. An element stands for its collection. */

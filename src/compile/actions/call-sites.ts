@@ -1,5 +1,5 @@
 /** Finds the methods of a class that await one of its async methods, and what they run before and after it. */
-import { bare, keyName, type Node } from "../text/ast.ts";
+import { bare, type Node, keyName } from "../text/ast.ts";
 import { FunctionIndex } from "./activation.ts";
 
 export interface CallerSite {
@@ -15,8 +15,8 @@ const knownSites = new WeakMap<object, ReadonlyMap<Node, readonly CallerSite[]>>
 
 /** The awaited calls of the method, of its callers, and so on. */
 export function callSitesOf(method: Node, methods: ReadonlyMap<string, Node>): readonly CallerSite[] {
-  if (!knownSites.has(methods)) knownSites.set(methods, findCallSites(methods));
-  const sitesOf = (callee: Node): readonly CallerSite[] => knownSites.get(methods)!.get(callee) ?? [];
+  const sitesOf = (callee: Node): readonly CallerSite[] =>
+    knownSites.getOrInsertComputed(methods, () => findCallSites(methods)).get(callee) ?? [];
   const callees = new Set([method]);
   // The loop also visits the callers that it adds.
   for (const callee of callees) for (const { caller } of sitesOf(callee)) callees.add(caller);
@@ -36,7 +36,7 @@ function findCallSites(methods: ReadonlyMap<string, Node>): Map<Node, CallerSite
       let node: Node | undefined = call;
       while (node !== undefined && node.type !== "AwaitExpression" && node.type !== "ReturnStatement")
         node = parents.get(node);
-      if (node !== undefined) sites.set(callee, [...(sites.get(callee) ?? []), { caller, node }]);
+      if (node !== undefined) sites.getOrInsert(callee, []).push({ caller, node });
     }
   }
   return sites;

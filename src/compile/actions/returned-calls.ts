@@ -1,5 +1,5 @@
 /** Inlines the synchronous helpers in an awaited expression, so that an await is recognised after its call has moved into one. */
-import { bare, called, isFunction, keyName, mapChildren, type Node, someChild } from "../text/ast.ts";
+import { bare, called, isFunction, mapChildren, type Node, hasReturn, keyName } from "../text/ast.ts";
 import { FunctionIndex } from "./activation.ts";
 import type { ReachableCode } from "./function-actions.ts";
 
@@ -34,8 +34,4 @@ function returnedBy(fn: Node, args: readonly Node[]): Node | undefined {
   };
   const result: Node | undefined = last?.type === "ReturnStatement" ? last["argument"] : fn["expression"] && fn["body"];
   return result ? bare(substitute(result)) : undefined;
-}
-
-export function hasReturn(node: Node): boolean {
-  return node.type === "ReturnStatement" || (!isFunction(node) && someChild(node, hasReturn));
 }

@@ -2,7 +2,7 @@
  * Finds out whether a `catch` block ends with an error on every path, so that its call is known to fail while the block still waits
  * (turn/current/compensations.ts). It follows calls of the class's methods and of the module's functions, but not of imports.
  */
-import { bare, isFunction, keyName, type Node, someChild } from "../text/ast.ts";
+import { bare, type Node, someOwnNode, keyName } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import type { NamedFunctions } from "./function-flow.ts";
 import { Variables } from "./variables.ts";
@@ -73,7 +73,7 @@ export function alwaysThrows(
           return (
             node["cases"].every(({ test }: Node) => test !== null) ||
             node["cases"].at(-1).consequent.every(mayComplete) ||
-            contains(node, (inner) => targets.get(inner) === node)
+            someOwnNode(node, (inner) => targets.get(inner) === node)
           );
         case "TryStatement":
           return (
@@ -85,13 +85,8 @@ export function alwaysThrows(
       }
     };
     if (root.type !== "BlockStatement") return throws(root, isResultAwaited);
-    return !mayComplete(root) && !contains(root, leaves);
+    return !mayComplete(root) && !someOwnNode(root, leaves);
   };
 
   return bodyThrows(block, variables, true) ? [...relied] : undefined;
-}
-
-/** Leaves out inner functions. */
-function contains(node: Node, test: (inner: Node) => boolean): boolean {
-  return test(node) || (!isFunction(node) && someChild(node, (child) => contains(child, test)));
 }

@@ -12,12 +12,12 @@ import {
   forEachChild,
   isClass,
   isFunction,
-  keyName,
   lengthOf,
   namesIn,
   type Node,
   suspends,
-  type TextRange,
+  nodesIn,
+  keyName,
 } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
@@ -32,10 +32,11 @@ import { lowerFunction } from "./await-statements.ts";
 import { type Constants, constantsOfModule } from "./constant-folding.ts";
 import { FlowWriter, frameHashOf, type NamedFunctions } from "./function-flow.ts";
 import { readFields } from "./read-fields.ts";
-import { outputOf, type OutputPiece } from "./step-output.ts";
+import { type OutputPiece, StepPrinter } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
 import { renderFunction } from "./untouched-text.ts";
 import { assignedBy, Variables } from "./variables.ts";
+import { spliced, type Splice } from "./step-text.ts";
 
 /** Releases before 0.4.0 identified an await by its spelling, including the quotes around keys. */
 const formerSpellings: readonly Spelling[] = ["written", "quoted"];
@@ -58,10 +59,6 @@ export interface AsyncOutput {
   readonly stepError: string;
 }
 
-interface Edit extends TextRange {
-  readonly pieces: readonly OutputPiece[];
-}
-
 /**
  * Returns undefined if the module has nothing to make durable. Throws Refusal for a service's function that cannot be
  * durable.
@@ -73,18 +70,11 @@ export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
   module.visit(input.program, undefined);
   if (module.edits.length === 0) return undefined;
   const text = new MappedText(input.code);
-  let from = 0;
-  // Edits at the same offset stay in the order in which they were made.
-  for (const { start, end, pieces } of module.edits.sort((a, b) => a.start - b.start || a.end - b.end)) {
-    text.copy({ start: from, end: start });
-    for (const piece of pieces) {
-      if (typeof piece === "string") text.add(piece);
-      else if ("name" in piece) text.add(piece.name, piece.at);
-      else text.copy(piece);
-    }
-    from = end;
+  for (const piece of spliced({ start: 0, end: input.code.length }, module.edits)) {
+    if (typeof piece === "string") text.add(piece);
+    else if ("name" in piece) text.add(piece.name, piece.at);
+    else text.copy(piece);
   }
-  text.copy({ start: from, end: input.code.length });
   return {
     code: text.toString(),
     mappings: text.mappings,
@@ -151,7 +141,7 @@ class AsyncModule {
   readonly #names: ModuleNames;
   readonly #constants: Constants;
   readonly #functions: NamedFunctions;
-  readonly edits: Edit[] = [];
+  readonly edits: Splice<OutputPiece>[] = [];
   readonly warnings: CodeWarning[] = [];
   #frameClassCount = 0;
 
@@ -209,13 +199,7 @@ class AsyncModule {
     const definitions = noDefinitions();
     const text = this.#input.code.slice(node.start, node.end);
     const usesTurns = isService || (node["superClass"] !== null && /\bthis\.turn\.|\bstatic messages\b/.test(text));
-    const owner = {
-      text: "this",
-      ...methodsOf(node),
-      ...this.#namesAt(site),
-      mustBeDurable: isService,
-      usesTurns,
-    };
+    const owner = { text: "this", ...methodsOf(node), ...this.#namesAt(site), mustBeDurable: isService, usesTurns };
     for (const method of methods) this.#method(method, definitions, owner);
     if (definitions.variables.length === 0) return;
     const home = definitions.usesSuper ? "__proto__:Object.getPrototypeOf(this.prototype)," : "";
@@ -366,7 +350,7 @@ class AsyncModule {
         known.set(node, inner);
         const writer = new StepWriter(unit, node, inner.captured, renderFunction);
         lowerFunction(writer);
-        const output = outputOf(writer);
+        const output = new StepPrinter(writer).print();
         const lines: number[] = [];
         for (const [at, site] of output.waits) lines[at] = lineOf(site);
         const inBlocks = output.waits.flatMap(([at, , isInBlock]) => (isInBlock ? [at] : []));
@@ -420,12 +404,6 @@ function afterParameters(code: string, fn: Node): number {
  * treated as a constant.
  */
 function changingNames(program: Node): Set<string> {
-  const names = new Set<string>();
-  const visit = (node: Node): void => {
-    const target = assignedBy(node);
-    if (target !== undefined) for (const name of namesIn(target)) names.add(name["name"]);
-    forEachChild(node, visit);
-  };
-  visit(program);
-  return names;
+  const writes = nodesIn(program, (node) => assignedBy(node) !== undefined);
+  return new Set(writes.flatMap((write) => namesIn(assignedBy(write)!)).map(({ name }) => name));
 }

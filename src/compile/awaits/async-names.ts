@@ -72,15 +72,13 @@ export class AsyncNames {
   }
 
   forVariable(variable: Variable): string {
-    let name = this.#variables.get(variable);
-    if (name === undefined) {
-      name = variable.name;
+    return this.#variables.getOrInsertComputed(variable, () => {
+      let { name } = variable;
       for (let n = 1; this.#taken.has(name) || (n > 1 && this.#text.includes(name)); n++)
         name = `${variable.name}$${n}`;
       this.#taken.add(name);
-      this.#variables.set(variable, name);
-    }
-    return name;
+      return name;
+    });
   }
 }
 

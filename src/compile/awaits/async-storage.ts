@@ -32,7 +32,7 @@ export class Storage {
   #makeShareable(variable: Variable): void {
     const { scope } = variable;
     if (variable.isConstant || this.isRemade(variable) || this.isInStep(variable)) return;
-    const user = variable.uses.find(({ inside }) => this.#isInAsync(inside, scope.owner));
+    const user = variable.uses.find(({ inside }) => this.variables.pathFrom(inside, scope.owner).some(isDurable));
     if (user === undefined) return;
     if (!isDurable(scope.owner))
       throw new Refusal(
@@ -42,13 +42,6 @@ export class Storage {
       );
     this.#forced.add(scope.node);
     this.variables.markWaiting(scope.node);
-  }
-
-  /** Whether the function `inside`, or a function between it and `owner`, is async. */
-  #isInAsync(inside: Node, owner: Node): boolean {
-    for (let at: Node | undefined = inside; at !== undefined && at !== owner; at = this.variables.functionAround(at))
-      if (isDurable(at)) return true;
-    return false;
   }
 
   /**
@@ -87,9 +80,7 @@ export class Storage {
 
   /** Whether the step may enter the scope several times, because the scope is in a loop that is cut at its awaits. */
   isPerIteration({ node, owner }: Scope): boolean {
-    for (let at: Node | undefined = node; at !== undefined && at !== owner; at = this.variables.parents.get(at))
-      if (isLoop(at) && this.isBroken(at)) return true;
-    return false;
+    return this.variables.pathFrom(node, owner).some((each) => isLoop(each) && this.isBroken(each));
   }
 
   /**
@@ -97,13 +88,10 @@ export class Storage {
    * iteration of a loop.
    */
   isShared(variable: Variable): boolean {
-    let shared = this.#shared.get(variable);
-    if (shared === undefined) {
-      shared = this.isInStep(variable) && !this.isRemade(variable) && this.#mustShare(variable);
-      shared &&= turnFunctionOf(variable, this.variables) === undefined;
-      this.#shared.set(variable, shared);
-    }
-    return shared;
+    return this.#shared.getOrInsertComputed(variable, () => {
+      const mustShare = this.isInStep(variable) && !this.isRemade(variable) && this.#mustShare(variable);
+      return mustShare && turnFunctionOf(variable, this.variables) === undefined;
+    });
   }
 
   #mustShare(variable: Variable): boolean {
@@ -111,13 +99,8 @@ export class Storage {
     const inner = variable.uses.filter(({ inside }) => inside !== scope.owner);
     if (inner.length === 0) return false;
     if (!variable.isConstant || this.isPerIteration(scope)) return true;
-    let end = declaration.end;
-    for (
-      let at: Node | undefined = declaration;
-      at !== undefined && at !== scope.node;
-      at = this.variables.parents.get(at)
-    )
-      if (at.type === "VariableDeclarator") end = at.end;
+    const around = this.variables.pathFrom(declaration, scope.node);
+    const { end } = around.findLast(({ type }) => type === "VariableDeclarator") ?? declaration;
     return variable.kind !== "parameter" && variable.kind !== "catch" && inner.some(({ inside }) => inside.start < end);
   }
 

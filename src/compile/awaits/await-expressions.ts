@@ -5,7 +5,7 @@
  * because functions cannot be stored: methods, as in `o.m(await x)` or `f(this.m, await x)`, and constants of the
  * module, which are never kept.
  */
-import { bare, chainNext, keyName, type Node } from "../text/ast.ts";
+import { bare, chainNext, type Node, keyName } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { continuationArgument } from "../text/continuations.ts";
 import type { Label, Piece, Slot } from "./step-text.ts";
@@ -48,29 +48,14 @@ export function lower(writer: StepWriter, node: Node): Piece[] {
       return withOperands(
         writer,
         node,
-        [node["left"], node["right"]].filter(({ type }) => type !== "PrivateIdentifier"),
+        [node["left"], node["right"]].slice(node["left"].type === "PrivateIdentifier" ? 1 : 0),
       );
     case "TemplateLiteral":
       return withOperands(writer, node, node["expressions"], "text");
     case "ArrayExpression":
-      return withOperands(
-        writer,
-        node,
-        (node["elements"] as (Node | null)[]).filter((element) => element !== null),
-      );
+      return withOperands(writer, node, node["elements"].filter(Boolean));
     case "ObjectExpression":
-      return withOperands(
-        writer,
-        node,
-        (node["properties"] as Node[]).flatMap((each) =>
-          each.type === "SpreadElement"
-            ? [each]
-            : each["computed"] === true
-              ? [each["key"], each["value"]]
-              : [each["value"]],
-        ),
-        "object",
-      );
+      return withOperands(writer, node, node["properties"].flatMap(operandsOfProperty), "object");
     case "UnaryExpression":
     case "UpdateExpression":
       return unary(writer, node);
@@ -178,15 +163,17 @@ function unary(writer: StepWriter, node: Node): Piece[] {
   const argument = bare(node["argument"]);
   if (node["operator"] === "delete" && argument.type === "ChainExpression")
     throw new Refusal(node.start, "`await` is not supported in `delete` with `?.`");
-  return withOperands(
-    writer,
-    node,
-    argument.type === "MemberExpression" ? operandsOfMember(argument) : [node["argument"]],
-  );
+  const operands = argument.type === "MemberExpression" ? operandsOfMember(argument) : [node["argument"]];
+  return withOperands(writer, node, operands);
 }
 
 function operandsOfMember({ object, property, computed }: Node): Node[] {
   return computed === true ? [object, property] : [object];
+}
+
+function operandsOfProperty(property: Node): Node[] {
+  if (property.type === "SpreadElement") return [property];
+  return property["computed"] === true ? [property["key"], property["value"]] : [property["value"]];
 }
 
 /** Writes the code that `then` adds so that it only runs if `test` is true. */
@@ -256,11 +243,7 @@ function assignment(writer: StepWriter, node: Node): Piece[] {
 
 function assigned(writer: StepWriter, name: Node): Piece[] {
   const variable = writer.unit.storage.variables.meaning.get(name);
-  return (
-    (variable === undefined ? undefined : writer.reference(variable, false, name.start, true)) ?? [
-      { start: name.start, end: name.end },
-    ]
-  );
+  return (variable && writer.reference(variable, false, name.start, true)) ?? [{ start: name.start, end: name.end }];
 }
 
 /**

@@ -8,7 +8,7 @@
  * (step-text.ts), and becomes a field of the frame. base/frame-class.ts explains the notation of the descriptions.
  */
 import type { AwaitCall, AwaitSite } from "../../base/frame-class.ts";
-import { forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
+import { isFunction, isLoop, type Node, shortText, someNode, nodesIn } from "../text/ast.ts";
 import { contentHash } from "../../base/hash.ts";
 import { Scope, Variable } from "../text/scopes.ts";
 import { type Spelling, structureOf } from "../text/structure.ts";
@@ -31,7 +31,7 @@ export class AwaitSites {
   readonly #storage: Storage;
   readonly #spelling: Spelling;
   /** All awaits, in the order of the text. */
-  readonly #awaits: Node[] = [];
+  readonly #awaits: readonly Node[];
   #keys: ReadonlyMap<Node, string> | undefined;
   readonly #calls = new Map<Node, readonly [call: string, blocks: string]>();
   readonly #blocks = new Map<Node, readonly OpenBlock[]>();
@@ -41,11 +41,7 @@ export class AwaitSites {
     this.#code = code;
     this.#outermost = outermost;
     this.#storage = storage;
-    const visit = (node: Node): void => {
-      if (node.type === "AwaitExpression" || node["await"] === true) this.#awaits.push(node);
-      forEachChild(node, visit);
-    };
-    visit(outermost);
+    this.#awaits = nodesIn(outermost, (node) => node.type === "AwaitExpression" || node["await"] === true);
   }
 
   /** Whether the slot is for a variable that has a value at `node` whenever control arrives there. */
@@ -87,14 +83,11 @@ export class AwaitSites {
   }
 
   #callOf(node: Node): readonly [call: string, blocks: string] {
-    let hashes = this.#calls.get(node);
-    if (hashes === undefined) {
+    return this.#calls.getOrInsertComputed(node, () => {
       const outline = outlineOf(awaitedBy(node), (child) => this.structure(child));
       const blocks = this.blocksAround(node).map(({ kind }) => kind);
-      hashes = [contentHash(outline).slice(0, 12), contentHash(blocks.join("\n")).slice(0, 12)];
-      this.#calls.set(node, hashes);
-    }
-    return hashes;
+      return [contentHash(outline).slice(0, 12), contentHash(blocks.join("\n")).slice(0, 12)];
+    });
   }
 
   /**
@@ -125,14 +118,10 @@ export class AwaitSites {
    * differ, because nothing would say which is which.
    */
   #makeKeys(): Map<Node, string> {
-    const equal = new Map<string, Node[]>();
-    for (const node of this.#awaits) {
+    const equal = Map.groupBy(this.#awaits, (node) => {
       const blocks = this.blocksAround(node).map(({ kind }) => kind);
-      const key = contentHash([...blocks, this.structure(awaitedBy(node))].join("\n")).slice(0, 12);
-      const known = equal.get(key);
-      if (known === undefined) equal.set(key, [node]);
-      else known.push(node);
-    }
+      return contentHash([...blocks, this.structure(awaitedBy(node))].join("\n")).slice(0, 12);
+    });
     const keys = new Map<Node, string>();
     for (const [key, nodes] of equal)
       nodes.forEach((node, index) => keys.set(node, nodes.length === 1 ? key : `${key} ${index + 1}/${nodes.length}`));
@@ -151,12 +140,7 @@ export class AwaitSites {
 
   /** The blocks that enclose the node, outermost first, across function boundaries. */
   blocksAround(node: Node): readonly OpenBlock[] {
-    let blocks = this.#blocks.get(node);
-    if (blocks === undefined) {
-      blocks = this.#findBlocks(node);
-      this.#blocks.set(node, blocks);
-    }
-    return blocks;
+    return this.#blocks.getOrInsertComputed(node, () => this.#findBlocks(node));
   }
 
   #findBlocks(node: Node): OpenBlock[] {
@@ -205,9 +189,10 @@ export class AwaitSites {
   /** Whether a `break` or `continue` in `inner` leads out of `statement`. */
   #isLeft(inner: Node, statement: Node): boolean {
     const { variables } = this.#storage;
-    const target = variables.targets.get(inner);
-    const leaves = target !== undefined && !variables.isWithin(target, statement);
-    return leaves || someChild(inner, (child) => this.#isLeft(child, statement));
+    return someNode(
+      inner,
+      (node) => variables.targets.has(node) && !variables.isWithin(variables.targets.get(node), statement),
+    );
   }
 
   #nameOf(node: Node): string {
@@ -268,17 +253,15 @@ export class AwaitSites {
   }
 
   #tryAround(node: Node): Node | undefined {
-    let at: Node | undefined = node;
-    while (at !== undefined && at.type !== "TryStatement") at = this.#storage.variables.parents.get(at);
-    return at;
+    return this.#storage.variables.pathFrom(node).find(({ type }) => type === "TryStatement");
   }
 
   #scopesAround(node: Node): Scope[] {
-    const { parents, scopes } = this.#storage.variables;
-    let inside: Node | undefined = node;
-    while (inside !== undefined && !scopes.has(inside)) inside = parents.get(inside);
+    const { variables } = this.#storage;
+    const inside = variables.pathFrom(node).find((each) => variables.scopes.has(each));
     const found: Scope[] = [];
-    for (let scope = inside && scopes.get(inside); scope !== undefined; scope = scope.parent) found.push(scope);
+    for (let scope = inside && variables.scopes.get(inside); scope !== undefined; scope = scope.parent)
+      found.push(scope);
     return found;
   }
 
@@ -287,11 +270,7 @@ export class AwaitSites {
     if (kind !== "let" && kind !== "const" && kind !== "var") return true;
     if (variables.functionAround(node) !== scope.owner) return true;
     let from = declaration.end;
-    for (
-      let at: Node | undefined = declaration;
-      at !== undefined && at !== scope.owner;
-      at = variables.parents.get(at)
-    ) {
+    for (const at of variables.pathFrom(declaration, scope.owner)) {
       if (at.type === "VariableDeclarator") from = at.end;
       else if (at.type === "VariableDeclaration") {
         const loop = variables.parents.get(at);

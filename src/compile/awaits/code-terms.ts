@@ -5,12 +5,13 @@
  */
 import type { CodeTerm, FlowHints } from "../../base/frame-class.ts";
 import { contentHash } from "../../base/hash.ts";
-import { bare, forEachChild, keyName, type Node } from "../text/ast.ts";
-import { type Scope, Scopes, type Variable } from "../text/scopes.ts";
+import { bare, forEachChild, type Node, keyName } from "../text/ast.ts";
+import type { Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
 import { isDurable } from "./async-storage.ts";
 import { outlineOf, withoutTimeLimits } from "./await-calls.ts";
 import type { Variables } from "./variables.ts";
+import { FunctionIndex } from "../actions/activation.ts";
 
 /** Fixed text, or code. */
 export type TermPiece = string | Node;
@@ -44,13 +45,10 @@ export class CodeTerms {
   }
 
   indexOf(name: Variable | string): number {
-    let index = this.#indexes.get(name);
-    if (index === undefined) {
-      index = this.names.length;
-      this.names.push(typeof name === "string" ? name : name.field);
-      this.#indexes.set(name, index);
-    }
-    return index;
+    return this.#indexes.getOrInsertComputed(
+      name,
+      () => this.names.push(typeof name === "string" ? name : name.field) - 1,
+    );
   }
 
   /** Time limits do not count. */
@@ -89,8 +87,7 @@ export class CodeTerms {
     const text = structure.match(/"(?:[^"\\]|\\.)*"|…|.[^"…(]*/gs)!.map((piece) => {
       const name = piece === "…" ? found[count++] : undefined;
       const word = name === undefined ? piece : this.#indexOfName(name);
-      if (!words.has(word)) words.set(word, words.size);
-      return words.get(word)!;
+      return words.getOrInsert(word, words.size);
     });
     return { words: [...words.keys()], text };
   }
@@ -126,20 +123,12 @@ const namelessHashes = new WeakMap<Node, string>();
 
 /** A hash of a function that stays the same if it or its variables are renamed. */
 export function namelessHashOf(fn: Node): string {
-  const known = namelessHashes.get(fn);
-  if (known !== undefined) return known;
-  const scopes = new Scopes();
-  const numbers = new Map<Node, number>();
-  const visit = (node: Node, scope: Scope | undefined): void => {
-    if (node.type !== "Identifier") return scopes.enter(node, scope, visit);
-    const variable = scopes.find(node["name"], scope);
-    if (variable !== undefined) numbers.set(node, scopes.all.indexOf(variable));
-  };
-  visit(fn, undefined);
-  const structure = structureOf(fn, (node) => node === fn["id"] || numbers.has(node), "long");
-  const hash = contentHash(`${structure} ${[...numbers.values()].join()}`).slice(0, 12);
-  namelessHashes.set(fn, hash);
-  return hash;
+  return namelessHashes.getOrInsertComputed(fn, () => {
+    const { parents, meaning, all } = FunctionIndex.of(fn);
+    const names = new Set(parents.keys().filter((node) => meaning.has(node)));
+    const structure = structureOf(fn, (node) => node === fn["id"] || names.has(node), "long");
+    return contentHash(`${structure} ${Array.from(names, (name) => all.indexOf(meaning.get(name)!))}`).slice(0, 12);
+  });
 }
 
 /** A condition in a form that it shares with its negation. */

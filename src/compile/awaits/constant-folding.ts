@@ -1,6 +1,6 @@
 /** Computes expressions that consist of literals and constants. All results can be written as JSON. */
 import type { LiteralValue } from "../../base/frame-class.ts";
-import { bare, type Node } from "../text/ast.ts";
+import { bare, type Node, topLevelVariables } from "../text/ast.ts";
 
 /** The known values of a module's top-level variables. */
 export type Constants = ReadonlyMap<string, LiteralValue | undefined>;
@@ -63,13 +63,10 @@ function asJson(value: string | number | boolean | null): LiteralValue | undefin
 /** `changing`: the names that the module assigns to. A `var` counts too, because bundlers turn `const` into it. */
 export function constantsOfModule(program: Node, changing: ReadonlySet<string>): Constants {
   const constants = new Map<string, LiteralValue | undefined>();
-  for (const statement of program["body"] as Node[]) {
-    const { kind, declarations = [] } = statement["declaration"] ?? statement;
-    for (const { id, init } of declarations as Node[]) {
-      if (id.type !== "Identifier" || init === null) continue;
-      const mayChange = kind !== "const" && (changing.has(id.name) || constants.has(id.name));
-      constants.set(id.name, mayChange ? undefined : foldConstant(init, ({ name }) => constants.get(name)));
-    }
+  for (const { kind, id, init } of topLevelVariables(program)) {
+    if (id.type !== "Identifier" || init === null) continue;
+    const mayChange = kind !== "const" && (changing.has(id["name"]) || constants.has(id["name"]));
+    constants.set(id["name"], mayChange ? undefined : foldConstant(init, ({ name }) => constants.get(name)));
   }
   return constants;
 }

@@ -5,7 +5,7 @@
  */
 import type { FlowPoint } from "../../base/frame-class.ts";
 import { isDiagnostic } from "../actions/function-actions.ts";
-import { bare, forEachChild, isFunction, type Node, someChild } from "../text/ast.ts";
+import { bare, forEachChild, type Node, someChild, someOwnNode } from "../text/ast.ts";
 import { isDurable } from "./async-storage.ts";
 import { awaitedBy, endOfPath } from "./await-calls.ts";
 import { type CodeTerms, normalCondition, type TermPiece } from "./code-terms.ts";
@@ -160,12 +160,12 @@ export class FlowPoints {
     const isOnlyValue = variable?.writes === 1 && parents.get(variable.declaration)?.["init"] === null;
     if (written.has(target) && !isOnlyValue) return "step";
     if (foldConstant(value) !== undefined) return "given";
-    if (evaluates(value, startsWork) || evaluates(value, isWrite)) return "step";
+    if (someOwnNode(value, startsWork) || someOwnNode(value, isWrite)) return "step";
     // A call whose result is awaited later has started work, unless it only makes an event or combines replies.
     const callee: Node | undefined = bare(value)["callee"];
     const isAwaited = variable?.uses.some(({ node }) => parents.get(node)!.type === "AwaitExpression") === true;
     if (isAwaited && callee !== undefined && !["turn", "Promise"].includes(endOfPath(callee["object"]))) return "step";
-    return evaluates(value, callsOwnMethod) ? "call" : "value";
+    return someOwnNode(value, callsOwnMethod) ? "call" : "value";
   }
 
   /** Finds the awaits and async functions in an expression. */
@@ -325,9 +325,4 @@ function callsOwnMethod({ callee }: Node): boolean {
   let root: Node | undefined = callee;
   while (root?.type === "MemberExpression") root = bare(root["object"]);
   return root?.type === "ThisExpression" || endOfPath(root?.["callee"]) === "direct";
-}
-
-/** Whether the expression has such a part outside of its inner functions. */
-function evaluates(node: Node, matches: (part: Node) => boolean): boolean {
-  return matches(node) || (!isFunction(node) && someChild(node, (child) => evaluates(child, matches)));
 }

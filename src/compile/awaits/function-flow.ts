@@ -13,8 +13,8 @@ import {
   type InitialValue,
 } from "../../base/frame-class.ts";
 import { actionsOf, type ReachableCode } from "../actions/function-actions.ts";
-import { hasReturn, inlineHelpers } from "../actions/returned-calls.ts";
-import { forEachChild, isFunction, isLoop, type Node } from "../text/ast.ts";
+import { inlineHelpers } from "../actions/returned-calls.ts";
+import { forEachChild, isFunction, isLoop, type Node, hasReturn } from "../text/ast.ts";
 import type { Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
 import { isDurable } from "./async-storage.ts";
@@ -43,8 +43,7 @@ const hashes = new WeakMap<Node, string>();
 
 /** The hash in the names of the function's classes of frames. */
 export function frameHashOf(fn: Node): string {
-  if (!hashes.has(fn)) hashes.set(fn, functionHashOf(structureOf(fn)));
-  return hashes.get(fn)!;
+  return hashes.getOrInsertComputed(fn, () => functionHashOf(structureOf(fn)));
 }
 
 export class FlowWriter {

@@ -95,16 +95,12 @@ function onlyReads(name: Node, { parents }: Variables): boolean {
 /** The assignment or update whose target has the identifier; otherwise the identifier. */
 function writeOf(name: Node, variables: Variables): Node {
   if (!variables.written.has(name)) return name;
-  for (let at: Node | undefined = name; at !== undefined; at = variables.parents.get(at)) {
-    const target = assignedBy(at);
-    if (target !== undefined && variables.isWithin(name, target)) return at;
-  }
-  return name;
+  const writes = (node: Node): boolean => variables.isWithin(name, assignedBy(node)!);
+  return variables.pathFrom(name).find(writes) ?? name;
 }
 
 function runsAfter(write: Node, node: Node, variables: Variables): boolean {
-  let common = write;
-  while (!variables.isWithin(node, common)) common = variables.parents.get(common)!;
+  const common = variables.pathFrom(write).find((each) => variables.isWithin(node, each))!;
   if (common === write) return true;
   if (common.type === "ForStatement" && variables.isWithin(write, common["update"])) return true;
   if (common.type === "ForStatement" && variables.isWithin(node, common["update"])) return false;

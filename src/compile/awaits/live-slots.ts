@@ -40,9 +40,7 @@ export class Flow {
 
   #edgesFrom({ kind, text, to, handler }: Instruction, at: number): Edge[] {
     const edges: Edge[] = [];
-    const add = (next: number, sets: readonly Slot[] = []): void => {
-      edges.push({ to: next, sets: bitsOf(sets) });
-    };
+    const add = (next: number, sets: readonly Slot[] = []): number => edges.push({ to: next, sets: bitsOf(sets) });
     if (kind !== "jump" && kind !== "end" && at + 1 < this.instructions.length) add(at + 1);
     if (kind === "jump" || kind === "branch") add(this.#positions.get(to!)!);
     for (const { label, sets } of labelsOf(text)) add(this.#positions.get(label)!, sets);
@@ -53,8 +51,7 @@ export class Flow {
   #reach(): Set<number> {
     const reached = new Set<number>();
     const stack = [0];
-    while (stack.length > 0) {
-      const at = stack.pop()!;
+    for (let at = stack.pop(); at !== undefined; at = stack.pop()) {
       if (reached.has(at)) continue;
       reached.add(at);
       for (const { to } of this.#edges[at]!) stack.push(to);
@@ -100,10 +97,8 @@ export class Flow {
       const instruction = instructions[at]!;
       if (instruction.kind !== "wait") continue;
       const live = this.#after(at, before);
-      unused.set(
-        instruction,
-        slots.filter((slot) => !has(live, slot) && hasValue(slot, instruction)),
-      );
+      const isUnused = (slot: Slot): boolean => !has(live, slot) && hasValue(slot, instruction);
+      unused.set(instruction, slots.filter(isUnused));
     }
     return this.#facts(slots, before, unused);
   }

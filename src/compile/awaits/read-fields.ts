@@ -1,15 +1,11 @@
 /** Finds the fields of `this` on which the rest of a compensation may depend when it waits (turn/current/traced-changes.ts). */
-import { forEachChild, keyName, type Node } from "../text/ast.ts";
+import { forEachChild, type Node, nodesIn, keyName } from "../text/ast.ts";
 import type { NamedFunctions } from "./function-flow.ts";
 
 /** The fields that the function reads, also in the methods that it calls: anywhere, and in its `catch` and `finally` blocks. */
 export function readFields(fn: Node, methods: NamedFunctions): readonly [all: string[], inBlocks: string[]] {
-  const blocks: Node[] = [];
-  const findBlocks = (node: Node): void => {
-    if (node.type === "TryStatement") blocks.push(...[node["handler"], node["finalizer"]].filter(Boolean));
-    forEachChild(node, findBlocks);
-  };
-  findBlocks(fn);
+  const statements = nodesIn(fn, ({ type }) => type === "TryStatement");
+  const blocks = statements.flatMap(({ handler, finalizer }) => [handler, finalizer].filter(Boolean));
   return [fieldsIn([fn], methods), fieldsIn(blocks, methods)];
 }
 

@@ -12,7 +12,16 @@ import { type Node, shortText, type TextRange } from "../text/ast.ts";
 import { runtime } from "./async-names.ts";
 import type { ResumePoint } from "./function-flow.ts";
 import { Flow, type WaitFacts } from "./live-slots.ts";
-import { type Instruction, type Label, labelsOf, type Piece, type Slot, slotsOf, type Temporary } from "./step-text.ts";
+import {
+  type Instruction,
+  type Label,
+  labelsOf,
+  type Piece,
+  type Slot,
+  slotsOf,
+  type Temporary,
+  isSlotUse,
+} from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
 /** Generated text, a range of the source, or a name that stands for an offset in the source. */
@@ -33,10 +42,6 @@ export interface StepOutput {
   readonly kept: readonly Wait[];
 }
 
-export function outputOf(writer: StepWriter): StepOutput {
-  return new StepPrinter(writer).print();
-}
-
 function formatTemporary(code: string, { node, role }: Temporary): string {
   if (node.type === "TryStatement") return "what is returned or thrown while `finally` waits";
   if (!node.type.startsWith("For")) return `\`${shortText(code, node)}\``;
@@ -44,7 +49,7 @@ function formatTemporary(code: string, { node, role }: Temporary): string {
   return role === "iterator" ? `the iterator of ${loop}` : `what is returned or thrown in ${loop}`;
 }
 
-class StepPrinter {
+export class StepPrinter {
   readonly #writer: StepWriter;
   readonly #flow: Flow;
   readonly #facts: ReadonlyMap<Instruction, WaitFacts>;
@@ -261,9 +266,7 @@ class StepPrinter {
   #endRedo(instruction: Instruction, number: number): Slot[] {
     const { names } = this.#writer.unit;
     const { live, unused } = this.#facts.get(instruction)!;
-    const used = new Set(
-      instruction.text.flatMap((piece) => (typeof piece === "object" && "slot" in piece ? piece.slot : [])),
-    );
+    const used = new Set(instruction.text.filter(isSlotUse).map(({ slot }) => slot));
     // The loop also visits the slots that it adds.
     for (const { remake = [] } of used) for (const slot of slotsOf(remake)) used.add(slot);
     const operands = [...used].filter((slot) => slot.remake === undefined || slot.isPerIteration);
@@ -279,11 +282,8 @@ class StepPrinter {
    * have now.
    */
   #boundBy(text: readonly Piece[]): Map<Slot, string> {
-    const bound = new Map<Slot, string>();
-    for (const piece of text)
-      if (typeof piece === "object" && "slot" in piece && piece.isInner && piece.slot.isPerIteration)
-        bound.set(piece.slot, `${this.#writer.unit.names.args}${piece.slot.index}`);
-    return bound;
+    const uses = text.filter(isSlotUse).filter(({ isInner, slot }) => isInner && slot.isPerIteration);
+    return new Map(uses.map(({ slot }) => [slot, `${this.#writer.unit.names.args}${slot.index}`]));
   }
 
   #text(text: readonly Piece[], bound?: ReadonlyMap<Slot, string>): OutputPiece[] {

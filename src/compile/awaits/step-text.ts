@@ -81,16 +81,31 @@ export interface Instruction {
   readonly isGuarded: boolean;
 }
 
+/** Pieces that take the place of a range of the source. */
+export interface Splice<T> extends TextRange {
+  readonly pieces: readonly T[];
+}
+
+/** A range of the source with the splices in it. Those at the same offset stay in the order in which they were made. */
+export function spliced<T>({ start, end }: TextRange, splices: readonly Splice<T>[]): (T | TextRange)[] {
+  const pieces: (T | TextRange)[] = [];
+  let from = start;
+  for (const each of splices.toSorted((a, b) => a.start - b.start || a.end - b.end)) {
+    pieces.push({ start: from, end: each.start }, ...each.pieces);
+    from = each.end;
+  }
+  return [...pieces, { start: from, end }];
+}
+
+export function isSlotUse(piece: Piece): piece is SlotUse {
+  return typeof piece === "object" && "slot" in piece;
+}
+
 /** The slots whose value the text reads. */
 export function slotsOf(text: readonly Piece[]): Slot[] {
-  const found: Slot[] = [];
-  for (const piece of text)
-    if (typeof piece === "object" && "slot" in piece && piece.isTarget !== true) found.push(piece.slot);
-  return found;
+  return text.filter(isSlotUse).flatMap(({ slot, isTarget }) => (isTarget ? [] : slot));
 }
 
 export function labelsOf(text: readonly Piece[]): LabelUse[] {
-  const found: LabelUse[] = [];
-  for (const piece of text) if (typeof piece === "object" && "label" in piece) found.push(piece);
-  return found;
+  return text.filter((piece) => typeof piece === "object" && "label" in piece);
 }

@@ -24,16 +24,20 @@ export class Variables extends Scopes {
     this.#visit(outermost, undefined);
   }
 
+  /** The node and those around it, from the inside out. The path ends before `end`. */
+  pathFrom(node: Node | undefined, end?: Node): Node[] {
+    const path: Node[] = [];
+    for (let at = node; at !== undefined && at !== end; at = this.parents.get(at)) path.push(at);
+    return path;
+  }
+
   /** Whether `inner` is `outer` or is inside it. */
   isWithin(inner: Node | undefined, outer: Node): boolean {
-    for (let at = inner; at !== undefined; at = this.parents.get(at)) if (at === outer) return true;
-    return false;
+    return this.pathFrom(inner).includes(outer);
   }
 
   functionAround(node: Node): Node | undefined {
-    let at = this.parents.get(node);
-    while (at !== undefined && !isFunction(at)) at = this.parents.get(at);
-    return at;
+    return this.pathFrom(this.parents.get(node)).find(isFunction);
   }
 
   markWaiting(node: Node): void {

@@ -58,10 +58,8 @@ export class BundleSources {
     this.#map = new SourceMap(payload);
     this.#folder = dirname(filename);
     this.#lines = new Lines(code);
-    const sections = (payload as { sections?: { map: SourceMapPayload }[] }).sections?.map(({ map }) => map) ?? [
-      payload,
-    ];
-    for (const { sources, sourcesContent } of sections)
+    const { sections = [{ map: payload }] } = payload as { sections?: { map: SourceMapPayload }[] };
+    for (const { sources, sourcesContent } of sections.map(({ map }) => map))
       sources.forEach((source, i) => {
         const content: unknown = sourcesContent?.[i];
         if (source !== null && typeof content === "string") this.#contents.set(source, content);
@@ -106,16 +104,14 @@ export class BundleSources {
     const position = this.#positionOf(call.start) ?? this.#positionOf(call["arguments"][0].start);
     if (position === undefined || !this.#contents.has(position.source)) return undefined;
     const { source, line, column } = position;
-    if (!this.#stamps.has(source))
-      this.#stamps.set(source, new SourceStamps(this.#fileOf(source), this.#contents.get(source)!));
-    return this.#stamps.get(source)!.at(line, column);
+    const read = (): SourceStamps => new SourceStamps(this.#fileOf(source), this.#contents.get(source)!);
+    return this.#stamps.getOrInsertComputed(source, read).at(line, column);
   }
 
   #classesOf(source: string): OriginalClasses | undefined {
     const content = this.#contents.get(source);
-    if (content !== undefined && !this.#classes.has(source))
-      this.#classes.set(source, new OriginalClasses(this.#fileOf(source), content));
-    return this.#classes.get(source);
+    if (content === undefined) return undefined;
+    return this.#classes.getOrInsertComputed(source, () => new OriginalClasses(this.#fileOf(source), content));
   }
 
   /** Undefined if the map has no entry for exactly this offset. */

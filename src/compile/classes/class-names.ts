@@ -29,24 +29,33 @@ interface FoundClass {
 /** Returns the names of all classes, in source order. `classPath` is that of the module. */
 export function classNamesOf(program: Node, code: string, classPath: string): ReadonlyMap<Node, ClassName> {
   const source = new SourceNames(code, classPath);
+  // Earlier versions of MaceKen numbered the anonymous classes through the whole module.
+  let anonymousCount = 0;
   const classes = findClasses(program).map(({ definition, written, location, former }) => {
     const name = source.of(written) ?? source.givenTo(definition);
     const around = source.of(location);
     const anonymous = around === undefined ? "anonymous" : `${around}.anonymous`;
+    former ??= `anonymous${++anonymousCount}`;
     return { definition, former, name: name ?? anonymous, isAnonymous: name === undefined };
   });
-  const all = new Counter();
-  for (const { name } of classes) all.next(name);
-  const taken = new Counter();
-  const formerNames = new FormerNames();
+  const byName = Map.groupBy(classes, ({ name }) => name);
+  const byFormer = Map.groupBy(classes, ({ former }) => former);
   return new Map(
-    classes.map(({ definition, former, name, isAnonymous }) => {
-      const number = taken.next(name);
-      const count = all.of(name);
-      const ending = isAnonymous && count > 1 ? `${number}of${count}` : number > 1 ? `~${number}` : "";
-      return [definition, { name: name + ending, former: formerNames.next(former) }];
+    classes.map((each) => {
+      const { definition, former, name, isAnonymous } = each;
+      const alike = byName.get(name)!;
+      const number = alike.indexOf(each) + 1;
+      const ending = isAnonymous && alike.length > 1 ? `${number}of${alike.length}` : numberSuffix(number);
+      return [
+        definition,
+        { name: name + ending, former: former + numberSuffix(byFormer.get(former)!.indexOf(each) + 1) },
+      ];
     }),
   );
+}
+
+function numberSuffix(number: number): string {
+  return number > 1 ? `~${number}` : "";
 }
 
 function findClasses(program: Node): readonly FoundClass[] {
@@ -179,13 +188,13 @@ class SourceNames {
     if (name === undefined) return undefined;
     const isMade = /^_[cC]lass\d*$/.test(name);
     const isDefault = isMade || this.#defaults.has(name.replace(/^_/, "")) || /^(?:default_\d+|_default)$/.test(name);
-    const own = escaped(name);
+    const own = RegExp.escape(name);
     if (isDefault && this.#find(`\\bdefault\\b[^;]{0,150}?(?<![\\w$])${own}(?![\\w$])|(?<![\\w$])${own} as default\\b`))
       return "default";
     if (isMade) return undefined;
     if (!name.startsWith("_")) return name;
     // esbuild: `const _Order = class _Order {}; let Order = _Order;`, in bundles `var Order = class _Order {}`.
-    const original = `(?<![\\w$.])(${escaped(name.slice(1).replace(/\d+$/, ""))}\\d*)`;
+    const original = `(?<![\\w$.])(${RegExp.escape(name.slice(1).replace(/\d+$/, ""))}\\d*)`;
     const found = this.#find(`${original}\\s*=\\s*(?:${own}\\s*[;,\\n]|class\\s+${own}(?![\\w$]))`);
     return found === undefined ? name : this.of(found);
   }
@@ -202,36 +211,5 @@ class SourceNames {
   #find(pattern: string): string | undefined {
     const found = new RegExp(pattern).exec(this.#code);
     return found?.[1] ?? found?.[0];
-  }
-}
-
-function escaped(name: string): string {
-  return name.replaceAll("$", "\\$");
-}
-
-class Counter {
-  readonly #counts = new Map<string, number>();
-
-  /** Counts the name, and returns 1 the first time. */
-  next(name: string): number {
-    const count = this.of(name) + 1;
-    this.#counts.set(name, count);
-    return count;
-  }
-
-  of(name: string): number {
-    return this.#counts.get(name) ?? 0;
-  }
-}
-
-/** Numbers classes as earlier versions of MaceKen did. */
-class FormerNames {
-  readonly #taken = new Counter();
-  #anonymous = 0;
-
-  next(written: string | undefined): string {
-    const name = written ?? `anonymous${++this.#anonymous}`;
-    const number = this.#taken.next(name);
-    return number === 1 ? name : `${name}~${number}`;
   }
 }

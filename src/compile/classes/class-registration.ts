@@ -10,7 +10,7 @@
  */
 import { contractVersion } from "../../base/compiler-contract.ts";
 import { upgradedInfoOf } from "../lists/upgraded-accesses.ts";
-import { bare, isFunction, keyName, type Node, privateMembers, type TextRange } from "../text/ast.ts";
+import { bare, isFunction, type Node, privateMembers, type TextRange, keyName } from "../text/ast.ts";
 import { FlatText } from "../text/flat-text.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import type { ModuleState } from "../writes/module-state.ts";
@@ -135,18 +135,17 @@ function withNote(
   registered: string,
   former: string,
 ): string | undefined {
-  const info = members.length === 0 ? undefined : `{${members.join(",")}}`;
-  const pieces: string[] = [];
+  const pieces = [...members];
   if (note.minified !== undefined) pieces.push(`minified:${JSON.stringify(note.minified)}`);
   const names = [former, ...(note.former === undefined ? [] : [note.former])].filter((name) => name !== registered);
   if (names.length > 0) pieces.push(`former:${JSON.stringify({ names, privates: { ...tables, ...note.renamed } })}`);
-  return pieces.length === 0 ? info : `{${info === undefined ? "" : `...${info},`}${pieces.join(",")}}`;
+  return pieces.length === 0 ? undefined : `{${pieces.join(",")}}`;
 }
 
 /** Returns the texts of expressions of the class, with the barrier in them and each on one line. */
 type Repeat = (values: readonly Node[]) => string[];
 
-/** The properties of `info` (`ClassInfo` in barrier-contract.ts) that describe the members of the class. */
+/** The properties of `info` (`ClassInfo` in base/compiler-contract.ts) that describe the members of the class. */
 function infoPieces(state: ModuleState, contents: ClassContents, repeat: Repeat, isLocal: boolean): string[] {
   const { definition, volatiles, fields, tables, writes } = contents;
   const pieces = privatePieces(definition, volatiles);

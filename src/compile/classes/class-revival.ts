@@ -105,12 +105,6 @@ function skipKeys(state: ModuleState, pattern: Node, on: string): void {
 }
 
 function definesLength(definition: Node): boolean {
-  return (definition["body"].body as Node[]).some((member) => {
-    return (
-      member["static"] === true &&
-      !member["computed"] &&
-      member.type === "MethodDefinition" &&
-      member["key"].name === "length"
-    );
-  });
+  const members = (definition["body"].body as Node[]).filter(({ type }) => type === "MethodDefinition");
+  return members.some((member) => member["static"] === true && !member["computed"] && member["key"].name === "length");
 }

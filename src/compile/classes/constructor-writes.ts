@@ -4,7 +4,16 @@
  * each run. When the field is new, stored objects get that value. For any other new field, the heap can only report
  * that stored objects do not have it.
  */
-import { bare, constructorOf, forEachChild, isClass, isFunction, keyName, type Node, someChild } from "../text/ast.ts";
+import {
+  bare,
+  constructorOf,
+  forEachChild,
+  isClass,
+  type Node,
+  topLevelVariables,
+  hasReturn,
+  keyName,
+} from "../text/ast.ts";
 import { freeNames, localNames } from "../text/scopes.ts";
 import { operandsOf } from "./uniform-values.ts";
 
@@ -70,7 +79,7 @@ class WriteReader {
       if (statement.type === "ExpressionStatement" && !this.#mayHaveReturned) this.#always(statement["expression"]);
       else if (statement.type === "BlockStatement") this.statements(statement["body"]);
       else this.code(statement);
-      this.#mayHaveReturned ||= mayReturn(statement);
+      this.#mayHaveReturned ||= hasReturn(statement);
     }
   }
 
@@ -206,9 +215,7 @@ class WriteReader {
 
 function isObjectAssign(call: Node): boolean {
   const { type, object, property } = bare(call["callee"]);
-  return (
-    type === "MemberExpression" && (object as Node)["name"] === "Object" && (property as Node)["name"] === "assign"
-  );
+  return type === "MemberExpression" && object.name === "Object" && property.name === "assign";
 }
 
 function lastValue(assignment: Node): Node {
@@ -242,10 +249,6 @@ function assignedPairsOf(target: Node, value: Node): (readonly [Node, Node])[] |
   return pairs.every(([member, its]) => (member as Node | undefined)?.type === "MemberExpression" && its !== undefined)
     ? (pairs as unknown as [Node, Node][])
     : undefined;
-}
-
-function mayReturn(node: Node): boolean {
-  return node.type === "ReturnStatement" || (!isFunction(node) && !isClass(node) && someChild(node, mayReturn));
 }
 
 /** Whether the expression has the same value whenever, and for whichever object, it is evaluated. */
@@ -300,12 +303,6 @@ function containsObject(value: Node): boolean {
 
 /** The values of the variables that the module declares with `const`. */
 export function constantsOf(program: Node): ReadonlyMap<string, Node> {
-  const found = new Map<string, Node>();
-  for (const statement of program["body"] as Node[]) {
-    const declaration: Node = statement["declaration"] ?? statement;
-    if (declaration?.type !== "VariableDeclaration" || declaration["kind"] !== "const") continue;
-    for (const { id, init } of declaration["declarations"] as { id: Node; init: Node | null }[])
-      if (id.type === "Identifier" && init !== null) found.set(id["name"], init);
-  }
-  return found;
+  const constants = topLevelVariables(program).filter(({ kind, id }) => kind === "const" && id.type === "Identifier");
+  return new Map(constants.map(({ id, init }) => [id["name"], init!]));
 }

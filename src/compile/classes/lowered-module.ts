@@ -4,7 +4,7 @@
  * helper is recognised by what its body does, and by its name only if it is imported from a package of helpers. The
  * module is read when the first question is asked, because few modules need it.
  */
-import { bare, expressionsOf, forEachChild, isFunction, keyName, namesIn, type Node, someChild } from "../text/ast.ts";
+import { bare, expressionsOf, forEachChild, isFunction, namesIn, type Node, someNode, keyName } from "../text/ast.ts";
 import { localNames } from "../text/scopes.ts";
 
 /** Modules of the usual compilers' helpers, whose code is not visible from here. */
@@ -15,7 +15,7 @@ const maxHelperCalls = 8;
 
 interface Facts {
   /** Functions by the variables that hold them, also through a property with a computed name. */
-  readonly functions: Map<string, readonly Node[]>;
+  readonly functions: Map<string, Node[]>;
   /** Variables of the module itself. */
   readonly topLevel: Set<string>;
   /** Local names of helpers that were imported, with their package and the names that they have there. */
@@ -74,7 +74,7 @@ export class LoweredModule {
     const leadsThere = (called: Node): boolean => {
       if (called.type !== "Identifier" || seen.has(called["name"]) || seen.size > maxHelperCalls) return false;
       seen.add(called["name"]);
-      return this.#functionsNamed(called).some(({ body }) => contains(body, isTypical) || contains(body, callsIt));
+      return this.#functionsNamed(called).some(({ body }) => someNode(body, isTypical) || someNode(body, callsIt));
     };
     const callsIt = (code: Node): boolean => code.type === "CallExpression" && leadsThere(bare(code["callee"]));
     return leadsThere(callee);
@@ -135,7 +135,7 @@ function factsOf(program: Node): Facts {
     if (name === undefined || value === null) return;
     // tsc writes `(this && this.__helper) || function …`.
     const made = bare(value.type === "LogicalExpression" ? value["right"] : value);
-    if (isFunction(made)) functions.set(name, [...(functions.get(name) ?? []), made]);
+    if (isFunction(made)) functions.getOrInsert(name, []).push(made);
     const property = keyVariable(made);
     if (property !== undefined) aliases.set(name, property);
     const source = requiredModule(made);
@@ -191,8 +191,4 @@ function keyVariable(node: Node): string | undefined {
 /** The `enumerable: …` of a property's descriptor. */
 function isEnumerableKey({ type, computed, key }: Node): boolean {
   return type === "Property" && !computed && keyName(key) === "enumerable";
-}
-
-function contains(node: Node, test: (node: Node) => boolean): boolean {
-  return test(node) || someChild(node, (child) => contains(child, test));
 }

@@ -3,7 +3,7 @@
  * be stored under them. A module counts as minified only if both its white space and its variable names suggest it: a
  * class `A` that somebody wrote is left alone.
  */
-import { forEachChild, isFunction, namesIn, type Node, privateMembers, type TextRange } from "../text/ast.ts";
+import { forEachChild, isFunction, namesIn, type Node, privateMembers, type TextRange, nodesIn } from "../text/ast.ts";
 import { classNamesOf } from "./class-names.ts";
 
 export interface BundledClass {
@@ -72,11 +72,7 @@ function isDense(code: string, node: Node, comments: readonly TextRange[]): bool
   // This quick test settles nearly every hand-written class.
   if (/\s/.test(code[node["body"].start - 1]!)) return false;
   const skipped: TextRange[] = comments.filter(({ start, end }) => node.start < start && end < node.end);
-  const visit = (inner: Node): void => {
-    if (inner.type === "Literal" || inner.type === "TemplateElement") skipped.push(inner);
-    else forEachChild(inner, visit);
-  };
-  visit(node);
+  skipped.push(...nodesIn(node, ({ type }) => type === "Literal" || type === "TemplateElement"));
   let text = "";
   let from = node.start;
   for (const { start, end } of skipped.sort((a, b) => a.start - b.start)) {

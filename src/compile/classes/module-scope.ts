@@ -4,7 +4,7 @@
  * the runtime refuses them in a turn, unless the variable is declared with `volatile`. Does not decide how anything is compiled.
  */
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
-import { bare, forEachChild, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isClass, isFunction, namesIn, type Node, topLevelVariables } from "../text/ast.ts";
 import { type Scope, Scopes } from "../text/scopes.ts";
 
 /** An expression that changes something at module scope. */
@@ -133,13 +133,12 @@ class ScopeReader implements ModuleScope {
       if (declaration.type === "ImportDeclaration")
         for (const { local } of declaration["specifiers"] as Node[]) this.#variables.add(local.name);
       else if (isClass(declaration) && declaration["id"] !== null) this.#classes.add(declaration["id"].name);
-      else if (declaration.type === "VariableDeclaration")
-        for (const { id, init } of declaration["declarations"] as { id: Node; init: Node | null }[])
-          for (const { name } of namesIn(id)) {
-            this.#variables.add(name);
-            if (this.#isVolatile(init)) this.#volatileVariables.add(name);
-          }
     }
+    for (const { id, init } of topLevelVariables(program))
+      for (const { name } of namesIn(id)) {
+        this.#variables.add(name);
+        if (this.#isVolatile(init)) this.#volatileVariables.add(name);
+      }
     if (code.includes("volatile")) this.#findVolatileStatics(program);
     this.#visit(program, { scope: undefined, isInFunction: false, isStatic: false, missing: undefined });
   }
@@ -214,9 +213,7 @@ class ScopeReader implements ModuleScope {
   }
 
   #write(node: Node, write: ModuleWrite): void {
-    const known = this.writes.get(node);
-    if (known === undefined) this.writes.set(node, [write]);
-    else known.push(write);
+    this.writes.getOrInsert(node, []).push(write);
   }
 
   /** Records that the object's content changes, if a path of properties leads to it from a variable or a static field. */

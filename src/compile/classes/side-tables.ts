@@ -21,9 +21,9 @@ import {
   forEachChild,
   isClass,
   isFunction,
-  keyName,
   type Node,
   rootOf,
+  keyName,
 } from "../text/ast.ts";
 import { localNames } from "../text/scopes.ts";
 import type { ModuleState } from "../writes/module-state.ts";
@@ -71,11 +71,8 @@ export class SideTables {
     if (!module.passesThis) return;
     for (const { key } of definition["body"].body as Node[])
       if (key?.type === "PrivateIdentifier") this.#taken.add(keyName(key));
-    for (const statement of entriesMade(definition, module))
-      this.#add(
-        statement,
-        first.some(({ table }) => table === statement.table),
-      );
+    const always = new Set(first.map(({ table }) => table));
+    for (const statement of entriesMade(definition, module)) this.#add(statement, always.has(statement.table));
   }
 
   #add({ table, isHidden, isDirect, inCell, isConstant, value }: FieldStatement, isAlways: boolean): void {
@@ -195,7 +192,5 @@ function fieldName(code: string, variable: string, className: string): string {
 
 /** Whether the text has this name, and not only longer ones. */
 function hasName(code: string, name: string): boolean {
-  for (let at = code.indexOf(name); at >= 0; at = code.indexOf(name, at + 1))
-    if (!/[\w$]/.test(code[at + name.length] ?? "")) return true;
-  return false;
+  return new RegExp(`${RegExp.escape(name)}(?![\\w$])`).test(code);
 }

@@ -1,5 +1,5 @@
 /** The syntax tree of one function, with the parent of each node and the variable that each name refers to. */
-import { bare, type Node, someChild } from "../text/ast.ts";
+import { bare, type Node } from "../text/ast.ts";
 import { type Scope, Scopes, type Variable } from "../text/scopes.ts";
 
 export class FunctionTree {
@@ -28,10 +28,7 @@ export class FunctionTree {
 
   #addName(name: Node, variable: Variable): void {
     this.#variables.set(name, variable);
-    if (name === variable.declaration) return;
-    const uses = this.#uses.get(variable) ?? [];
-    uses.push(name);
-    this.#uses.set(variable, uses);
+    if (name !== variable.declaration) this.#uses.getOrInsert(variable, []).push(name);
   }
 
   /** The root is its own parent. */
@@ -91,11 +88,6 @@ export class FunctionTree {
         return ["UpdateExpression", "ArrayPattern", "RestElement"].includes(parent.type);
     }
   }
-}
-
-/** Whether the test holds for the node, or for one below it. */
-export function someNode(node: Node, test: (node: Node) => boolean): boolean {
-  return test(node) || someChild(node, (child) => someNode(child, test));
 }
 
 export function isInside(inner: Node, outer: Node): boolean {

@@ -2,10 +2,10 @@
  * Divides the function of a list into *slices*: the code that only computes `row`, the code that only computes `order`, and the rest,
  * which decides the groups that a key is in. Code belongs to the rest unless it is certain that its value goes nowhere else.
  */
-import { bare, forEachChild, isFunction, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isFunction, type Node, someNode } from "../text/ast.ts";
 import type { Variable } from "../text/scopes.ts";
 import { effectOfCall } from "./call-effects.ts";
-import { type FunctionTree, isInside, propertyNameOf, someNode } from "./function-tree.ts";
+import { type FunctionTree, isInside, propertyNameOf } from "./function-tree.ts";
 
 export class ListSlices {
   readonly tree: FunctionTree;

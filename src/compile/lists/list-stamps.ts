@@ -2,10 +2,10 @@
  * Gives each call of `list` a *stamp* as its third argument (`ListStamp` in service/list.ts). By it, a start tells whether and how the
  * list's function has changed. The text of the function stays as it is, because earlier releases identify a list by that text.
  */
-import { bare, called, isFunction, type Node, rootOf } from "../text/ast.ts";
+import { bare, called, isFunction, type Node, rootOf, someNode } from "../text/ast.ts";
 import { importsOf, isCallOf } from "../text/maceken-imports.ts";
 import { type Scope, Scopes } from "../text/scopes.ts";
-import { FunctionTree, propertyNameOf, someNode } from "./function-tree.ts";
+import { FunctionTree, propertyNameOf } from "./function-tree.ts";
 import { ListSlices } from "./list-slices.ts";
 import { ModuleValues } from "./module-values.ts";
 import { type HashedSlice, SliceHasher } from "./slice-hashes.ts";

@@ -2,11 +2,11 @@
  * Hashes the slices of a list's function, and collects what each of them reads. Variables and the service's fields are numbered, and
  * nothing counts that a formatter changes. Nodes store these hashes, so a change of this file can cost their users a rebuild.
  */
-import { bare, isFunction, type Node } from "../text/ast.ts";
+import { bare, isFunction, type Node, someNode } from "../text/ast.ts";
 import { contentHash } from "../../base/hash.ts";
 import type { Variable } from "../text/scopes.ts";
 import { effectOfCall } from "./call-effects.ts";
-import { FunctionTree, propertyNameOf, someNode } from "./function-tree.ts";
+import { FunctionTree, propertyNameOf } from "./function-tree.ts";
 import type { ListSlices } from "./list-slices.ts";
 import type { ModuleValues } from "./module-values.ts";
 import { outerValueAt, isBuiltIn } from "./outer-values.ts";

@@ -18,9 +18,9 @@ export interface CompiledAhead {
 /** `starts`: absolute paths of files and folders. Uses the same settings, and so the same entries, as the loader. */
 export function compileAhead(starts: readonly string[], directory: string): CompiledAhead {
   const cache = new CompileCache(directory);
-  const settings = { version: compilerVersion(), dependencyMaps: false };
+  const version = compilerVersion();
   // Whether Node will be started with --enable-source-maps is not known yet.
-  const compilers = [false, true].map((earlierMaps) => new SourceCompiler(cache, { ...settings, earlierMaps }));
+  const compilers = [false, true].map((earlierMaps) => new SourceCompiler(cache, { version, earlierMaps }));
   const failed: { filename: string; error: unknown }[] = [];
   const warnings = new Set<string>();
   let modules = 0;

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import Module from "node:module";
 import { isAbsolute } from "node:path";
 import { declaredFormat, isCompilable, type ModuleFormat, retiredFiles } from "../text/module-format.ts";
-import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
+import { resolveOrOther } from "./other-specifiers.ts";
 import { inOwnSpelling, namesMaceken } from "./own-spelling.ts";
 import { isOwnFile, isRuntimeFile } from "./runtime-files.ts";
 import type { SourceCompiler } from "./source-compiler.ts";
@@ -48,20 +48,10 @@ export function installCommonJs(compiler: SourceCompiler): void {
 
   const resolveFilename = internals._resolveFilename;
   internals._resolveFilename = function (request, ...rest) {
-    try {
-      const filename = resolveFilename.call(this, request, ...rest);
-      return namesMaceken(request) ? inOwnSpelling(filename) : filename;
-    } catch (error) {
-      if (!isNotFound(error)) throw error;
-      for (const other of otherSpecifiers(request)) {
-        try {
-          return resolveFilename.call(this, other, ...rest);
-        } catch {
-          // If every attempt fails, report the error for the specifier that the program contains.
-        }
-      }
-      throw error;
-    }
+    return resolveOrOther(request, (each) => {
+      const filename = resolveFilename.call(this, each, ...rest);
+      return namesMaceken(each) ? inOwnSpelling(filename) : filename;
+    });
   };
 }
 

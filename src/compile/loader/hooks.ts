@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import Module from "node:module";
 import { fileURLToPath } from "node:url";
 import { declaredFormat, isCompilable, isRetired } from "../text/module-format.ts";
-import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
+import { resolveOrOther } from "./other-specifiers.ts";
 import { resolvedInOwnSpelling } from "./own-spelling.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
 import type { SourceCompiler } from "./source-compiler.ts";
@@ -14,19 +14,7 @@ import type { SourceCompiler } from "./source-compiler.ts";
 export function installHooks(compiler: SourceCompiler): void {
   Module.registerHooks({
     resolve(specifier, context, next) {
-      try {
-        return resolvedInOwnSpelling(specifier, next(specifier, context));
-      } catch (error) {
-        if (!isNotFound(error)) throw error;
-        for (const other of otherSpecifiers(specifier)) {
-          try {
-            return next(other, context);
-          } catch {
-            // If every attempt fails, report the error for the specifier that the program contains.
-          }
-        }
-        throw error;
-      }
+      return resolveOrOther(specifier, (each) => resolvedInOwnSpelling(each, next(each, context)));
     },
     load(url, context, next) {
       if (!url.startsWith("file:") || context.importAttributes?.["type"] !== undefined) return next(url, context);

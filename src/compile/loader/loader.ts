@@ -10,14 +10,6 @@ import { installHooks } from "./hooks.ts";
 import { compilerVersion, SourceCompiler } from "./source-compiler.ts";
 
 export interface LoaderOptions {
-  /** Where compiled modules are kept; `false` keeps nothing. Default: see cache.ts. */
-  readonly cacheDirectory?: string | false;
-  /**
-   * How exactly stack traces refer to the program's sources. "program" (the default): lines everywhere, and columns
-   * except in the JavaScript of dependencies. "all": columns there, too, but a slower start. "none": Node's setting
-   * stays as it is.
-   */
-  readonly sourceMaps?: "program" | "all" | "none";
   /** By path, text that is loaded in place of what the file has now. */
   readonly keptSources?: Readonly<Record<string, string>> | undefined;
 }
@@ -30,19 +22,15 @@ export function installLoader(options: LoaderOptions = {}): void {
   if (marks[installed] === true) return;
   marks[installed] = true;
 
-  const directory =
-    options.cacheDirectory === false
-      ? undefined
-      : (options.cacheDirectory ?? cacheDirectory(process.cwd(), dirname(process.argv[1] ?? "")));
+  const directory = cacheDirectory(process.cwd(), dirname(process.argv[1] ?? ""));
   const settings = {
     version: compilerVersion(),
-    dependencyMaps: options.sourceMaps === "all",
     // True if Node was started with --enable-source-maps.
     earlierMaps: process.sourceMapsEnabled,
     keptSources: options.keptSources,
   };
   const compiler = new SourceCompiler(new CompileCache(directory), settings);
-  if (options.sourceMaps !== "none") process.setSourceMapsEnabled(true);
+  process.setSourceMapsEnabled(true);
   installHooks(compiler);
   installCommonJs(compiler);
 }

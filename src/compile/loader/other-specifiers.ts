@@ -34,7 +34,23 @@ function ownSpecifiers(specifier: string): string[] {
   }
 }
 
-export function isNotFound(error: unknown): boolean {
+/** Resolves a specifier, or else the first of its alternatives that is found. */
+export function resolveOrOther<T>(specifier: string, resolve: (specifier: string) => T): T {
+  try {
+    return resolve(specifier);
+  } catch (error) {
+    for (const other of isNotFound(error) ? otherSpecifiers(specifier) : []) {
+      try {
+        return resolve(other);
+      } catch {
+        // If every attempt fails, report the error for the specifier that the program contains.
+      }
+    }
+    throw error;
+  }
+}
+
+function isNotFound(error: unknown): boolean {
   const code = (error as { code?: unknown } | null)?.code;
   return code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND";
 }

@@ -26,12 +26,6 @@ export interface RunnableSource {
 export interface SourceCompilerOptions {
   /** See `compilerVersion`. */
   readonly version: string;
-  /**
-   * Whether to make source maps for JavaScript in node_modules, too. Without them, stack traces show the right lines
-   * (the barrier does not move lines), but columns may be slightly off. With them, Node parses every map at every
-   * start, which doubles the start time of a large program.
-   */
-  readonly dependencyMaps: boolean;
   /** Whether stack traces lead through the maps of earlier build steps to the sources, as with --enable-source-maps. */
   readonly earlierMaps: boolean;
   /** By path, text that is compiled in place of what the file has now. */
@@ -40,18 +34,12 @@ export interface SourceCompilerOptions {
 
 export class SourceCompiler {
   readonly #cache: CompileCache;
-  readonly #version: string;
-  readonly #dependencyMaps: boolean;
-  readonly #earlierMaps: boolean;
-  readonly #keptSources: SourceCompilerOptions["keptSources"];
+  readonly #options: SourceCompilerOptions;
   #compiler: Compiler | undefined;
 
-  constructor(cache: CompileCache, { version, dependencyMaps, earlierMaps, keptSources }: SourceCompilerOptions) {
+  constructor(cache: CompileCache, options: SourceCompilerOptions) {
     this.#cache = cache;
-    this.#version = version;
-    this.#dependencyMaps = dependencyMaps;
-    this.#earlierMaps = earlierMaps;
-    this.#keptSources = keptSources;
+    this.#options = options;
   }
 
   /**
@@ -59,19 +47,22 @@ export class SourceCompiler {
    * (classes/retired-module.ts). Throws MK_COMPILE_FAILED.
    */
   compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
-    const source = this.#keptSources?.[filename] ?? found;
+    const { version, earlierMaps, keptSources } = this.#options;
+    const source = keptSources?.[filename] ?? found;
     const hash = noteLoadedCode(source);
     const classPath = classPathOf(filename);
     const isOwn = !isDependency(filename);
     // The version stands for the files of a package that no loader sees, such as data and native code.
     if (!isOwn) noteLoadedHelper(`${hash} ${packageOfModule(filename)?.version}`);
-    const sourceMap = this.#dependencyMaps || isTypeScript(filename) || isOwn;
-    const followsMap = this.#earlierMaps && isOwn && !isTypeScript(filename);
+    // The JavaScript of packages gets no map, because Node parses every map at every start, which would double the start time of a
+    // large program. Its stack traces still show the right lines, since the barrier moves none.
+    const sourceMap = isTypeScript(filename) || isOwn;
+    const followsMap = earlierMaps && isOwn && !isTypeScript(filename);
     const decorators = decoratorsOf(filename, source);
     const settings = JSON.stringify([sourceMap, isRetired, decorators]);
     // A module that is declared as CommonJS and one that is detected as such share their key.
     const facts = [classPath, basename(filename), format === "module", settings, sampleOf(source)];
-    const keyWith = (map: string): string => `${this.#version}-${contentHash([...facts, map].join("\n"))}`;
+    const keyWith = (map: string): string => `${version}-${contentHash([...facts, map].join("\n"))}`;
     // Few modules depend on their source map, and reading it is the slowest step, so first try the key without it.
     const plainKey = keyWith("");
     let mapKey = plainKey;
@@ -127,7 +118,7 @@ export class SourceCompiler {
   }
 
   #textOf(path: string): string | undefined {
-    return this.#keptSources?.[path] ?? textOfFile(path);
+    return this.#options.keptSources?.[path] ?? textOfFile(path);
   }
 }
 

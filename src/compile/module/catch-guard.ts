@@ -3,7 +3,7 @@
  * and `finally` blocks run, and the guard then throws again, however they were left. A `try` statement with a durable `await` has been
  * cut into steps before, and async/aborted-calls.ts guards it.
  */
-import { bare, forEachChild, type Node } from "../text/ast.ts";
+import { bare, type Node, nodesIn } from "../text/ast.ts";
 import { importsOf, isCallOf } from "../text/maceken-imports.ts";
 import type { ModuleState } from "../writes/module-state.ts";
 
@@ -55,14 +55,10 @@ function findListFunctions(program: Node): Set<Node> {
   const imports = importsOf(program, "list");
   if (imports.functions.size + imports.namespaces.size === 0) return found;
   const declared = topLevelValues(program);
-  const visit = (node: Node): void => {
-    if (isCallOf("list", node, imports) && node["arguments"].length > 0) {
-      const given = bare(node["arguments"][0]);
-      found.add(declared.get(given["name"]) ?? given);
-    }
-    forEachChild(node, visit);
-  };
-  visit(program);
+  for (const call of nodesIn(program, (node) => isCallOf("list", node, imports) && node["arguments"].length > 0)) {
+    const given = bare(call["arguments"][0]);
+    found.add(declared.get(given["name"]) ?? given);
+  }
   return found;
 }
 

@@ -27,7 +27,7 @@ import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
 import { moduleLoad } from "./module-load.ts";
 import { markOptionalParameters } from "./optional-parameters.ts";
-import { fromFirstColumn } from "../text/map-gaps.ts";
+import { fromFirstColumn, segmentsOf } from "../text/map-gaps.ts";
 
 export interface CompileInput {
   readonly code: string;
@@ -142,10 +142,12 @@ export function compileModule({
       sourceName,
     });
   });
-  const durableMap =
-    durable === undefined
-      ? undefined
-      : { version: 3 as const, sources: [filename], names: [], mappings: durable.mappings as unknown as string };
+  const durableMap = durable && {
+    version: 3 as const,
+    sources: [filename],
+    names: [],
+    mappings: durable.mappings as never,
+  };
 
   const current = durable?.code ?? typeless;
   const script = isRetired ? retireModule(current, parse(current, filename, format).program) : current;
@@ -186,14 +188,10 @@ export function compileModule({
   );
   if (isSource && owner === "program")
     markOptionalParameters(text, () => (typed ?? parseTyped(filename, text)).program, parsed.program, edits);
-  const loadRuntime =
-    barrier.prelude === "" || runtimeModule === undefined
-      ? ""
-      : format === "module"
-        ? `import ${JSON.stringify(runtimeModule)};`
-        : requiresRuntime
-          ? `require(${JSON.stringify(runtimeModule)});`
-          : "";
+  const needsRuntime =
+    barrier.prelude !== "" && runtimeModule !== undefined && (format === "module" || requiresRuntime);
+  const specifier = JSON.stringify(runtimeModule);
+  const loadRuntime = !needsRuntime ? "" : format === "module" ? `import ${specifier};` : `require(${specifier});`;
   const warningAt = (offset: number, message: string): string => `${filename}:${lineAt(text, offset)}: ${message}`;
   const warnings = new Map<string, string | undefined>();
   for (const { offset, message, condition } of isRetired ? [] : (durable?.warnings ?? []))
@@ -306,11 +304,11 @@ function importsMaceken(code: string): boolean {
  */
 function lineFinder(code: string, map: SourceMapV3 | undefined): (at: number) => number {
   const own = new Lines(code);
-  let decoded: number[][][] | undefined;
+  let decoded: ReturnType<typeof segmentsOf> | undefined;
   return (at) => {
     const line = own.lineOf(at);
     if (map === undefined) return line + 1;
-    decoded ??= remapping(map as SourceMapInput, () => null, { decodedMappings: true }).mappings as number[][][];
+    decoded ??= segmentsOf(map);
     return (decoded[line]?.[0]?.[2] ?? line) + 1;
   };
 }
@@ -325,14 +323,8 @@ function combine(outer: SourceMapV3, inner: SourceMapV3, filename: string): Sour
  * of that single position with the map from removing the types.
  */
 function originalOffset(original: string, script: string, offset: number, map: SourceMapV3): number {
-  const before = script.slice(0, offset).split("\n");
-  const position: SourceMapInput = {
-    version: 3,
-    sources: ["stripped"],
-    names: [],
-    mappings: [[[0, 0, before.length - 1, before.at(-1)?.length ?? 0]]],
-  };
-  const composed = remapping([position, map as SourceMapInput], () => null, { decodedMappings: true });
-  const [, , line = 0, column = 0] = (composed.mappings as number[][][])[0]?.[0] ?? [];
-  return original.split("\n").slice(0, line).join("\n").length + (line > 0 ? 1 : 0) + column;
+  const [ownLine, ownColumn] = new Lines(script).positionOf(offset);
+  const position = { version: 3, sources: ["stripped"], names: [], mappings: [[[0, 0, ownLine, ownColumn]]] };
+  const [, , line = 0, column = 0] = segmentsOf([position, map])[0]?.[0] ?? [];
+  return new Lines(original).offsetOf(line, column);
 }

@@ -54,6 +54,39 @@ export function someChild(node: Node, test: (child: Node) => boolean): boolean {
   return found;
 }
 
+/** Whether the test holds for the node, or for one below it. */
+export function someNode(node: Node, test: (node: Node) => boolean): boolean {
+  return test(node) || someChild(node, (child) => someNode(child, test));
+}
+
+/** Like `someNode`, but does not look into functions. */
+export function someOwnNode(node: Node, test: (node: Node) => boolean): boolean {
+  return test(node) || (!isFunction(node) && someChild(node, (child) => someOwnNode(child, test)));
+}
+
+export function hasReturn(node: Node): boolean {
+  return someOwnNode(node, ({ type }) => type === "ReturnStatement");
+}
+
+/** The nodes of a tree for which the test holds. Parents come before their children. */
+export function nodesIn(root: Node, test: (node: Node) => boolean): Node[] {
+  const found: Node[] = [];
+  const visit = (node: Node): void => {
+    if (test(node)) found.push(node);
+    forEachChild(node, visit);
+  };
+  visit(root);
+  return found;
+}
+
+/** The declarators of a module's variables, exported or not. */
+export function topLevelVariables(program: Node): { kind: string; id: Node; init: Node | null }[] {
+  return (program["body"] as Node[]).flatMap((statement) => {
+    const { kind, declarations = [] } = statement["declaration"] ?? statement;
+    return (declarations as Node[]).map(({ id, init }) => ({ kind, id, init }));
+  });
+}
+
 /** The expression inside of any parentheses. */
 export function bare(node: Node): Node {
   let inner = node;
@@ -97,13 +130,10 @@ export function constructorOf(definition: Node): Node | undefined {
 
 /** The private instance members that the class itself declares: fields, methods, accessors. */
 export function privateMembers(definition: Node): Node[] {
-  const seen = new Set<string>();
-  return definition["body"].body.filter((member: Node) => {
-    if (member["static"] === true || member["key"]?.type !== "PrivateIdentifier" || seen.has(member["key"].name))
-      return false;
-    seen.add(member["key"].name);
-    return true;
-  });
+  const all = (definition["body"].body as Node[]).filter(
+    (each) => !each["static"] && each["key"]?.type === "PrivateIdentifier",
+  );
+  return Array.from(Map.groupBy(all, ({ key }) => key.name).values(), ([first]) => first!);
 }
 
 /** How many parameters count for a function's `length`. */
@@ -141,12 +171,7 @@ export function suspends(node: Node): boolean {
 
 /** Where statements may be inserted into a body: after its directives. */
 export function afterDirectives(statements: readonly Node[], bodyStart: number): number {
-  let at = bodyStart;
-  for (const statement of statements) {
-    if (typeof statement["directive"] !== "string") break;
-    at = statement.end;
-  }
-  return at;
+  return statements.findLast(({ directive }) => typeof directive === "string")?.end ?? bodyStart;
 }
 
 /** Returns `a` for `a.b.c`, and the expression itself if it is not such a path. */
@@ -165,18 +190,12 @@ export function isPath(node: Node): boolean {
 
 /** The expressions that a function evaluates one after the other, whatever happens. */
 export function expressionsOf(body: readonly Node[]): Node[] {
-  const found: Node[] = [];
-  const add = (expression: Node): void => {
+  const operandsOf = (expression: Node): Node[] => {
     const inner = bare(expression);
-    if (inner.type === "SequenceExpression") for (const each of inner["expressions"] as Node[]) add(each);
-    else found.push(inner);
+    return inner.type === "SequenceExpression" ? inner["expressions"].flatMap(operandsOf) : [inner];
   };
-  for (const statement of body) {
-    const expression: Node | null | undefined = statement["expression"] ?? statement["argument"];
-    const isEvaluated = statement.type === "ExpressionStatement" || statement.type === "ReturnStatement";
-    if (isEvaluated && expression !== null && expression !== undefined) add(expression);
-  }
-  return found;
+  const evaluated = body.filter(({ type }) => type === "ExpressionStatement" || type === "ReturnStatement");
+  return evaluated.flatMap((statement) => statement["expression"] ?? statement["argument"] ?? []).flatMap(operandsOf);
 }
 
 /** The identifiers to which a pattern assigns a value. Members such as `o.x` are not included. */

@@ -25,13 +25,12 @@ const nearest = new Map<string, PackageFacts | undefined>();
  * one.
  */
 export function nearestPackage(directory: string): PackageFacts | undefined {
-  if (nearest.has(directory)) return nearest.get(directory);
+  return nearest.getOrInsertComputed(directory, () => readPackage(directory) ?? packageAbove(directory));
+}
+
+function packageAbove(directory: string): PackageFacts | undefined {
   const parent = dirname(directory);
-  const facts =
-    readPackage(directory) ??
-    (parent === directory || basename(parent) === "node_modules" ? undefined : nearestPackage(parent));
-  nearest.set(directory, facts);
-  return facts;
+  return parent === directory || basename(parent) === "node_modules" ? undefined : nearestPackage(parent);
 }
 
 function readPackage(directory: string): PackageFacts | undefined {
@@ -57,10 +56,7 @@ function readPackage(directory: string): PackageFacts | undefined {
 export function packageOfModule(filename: string): PackageFacts | undefined {
   const first = nearestPackage(dirname(filename));
   let named = first;
-  while (named !== undefined && named.name === undefined) {
-    const parent = dirname(named.directory);
-    named = basename(parent) === "node_modules" || parent === named.directory ? undefined : nearestPackage(parent);
-  }
+  while (named !== undefined && named.name === undefined) named = packageAbove(named.directory);
   return named ?? first;
 }
 

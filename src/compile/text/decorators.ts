@@ -21,17 +21,12 @@ export function decoratorsOf(filename: string, code: string): Decorators | undef
 }
 
 function decoratorsIn(folder: string): Decorators | undefined {
-  if (byFolder.has(folder)) return byFolder.get(folder);
-  const parent = dirname(folder);
-  const options = optionsOf(join(folder, "tsconfig.json"));
-  const found =
-    options !== undefined
-      ? settingsOf(options)
-      : parent === folder || basename(parent) === "node_modules"
-        ? undefined
-        : decoratorsIn(parent);
-  byFolder.set(folder, found);
-  return found;
+  return byFolder.getOrInsertComputed(folder, () => {
+    const options = optionsOf(join(folder, "tsconfig.json"));
+    if (options !== undefined) return settingsOf(options);
+    const parent = dirname(folder);
+    return parent === folder || basename(parent) === "node_modules" ? undefined : decoratorsIn(parent);
+  });
 }
 
 function settingsOf(options: CompilerOptions): Decorators | undefined {

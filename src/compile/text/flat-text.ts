@@ -14,7 +14,6 @@ const lineBreaks = /\r\n|[\n\r\u2028\u2029]/g;
 export class FlatText {
   readonly #code: string;
   readonly #comments: () => readonly TextRange[];
-  #sortedComments: readonly TextRange[] | undefined;
 
   constructor(code: string, comments: () => readonly TextRange[]) {
     this.#code = code;
@@ -47,8 +46,7 @@ export class FlatText {
   }
 
   #commentsIn({ start, end }: TextRange): Replaced[] {
-    this.#sortedComments ??= this.#comments();
-    return this.#sortedComments
+    return this.#comments()
       .filter((comment) => comment.start >= start && comment.end <= end)
       .map((comment) => ({ start: comment.start, end: comment.end, text: " " }));
   }
@@ -71,14 +69,9 @@ export class FlatText {
         const text = this.#code.slice(node.start, node.end);
         // A line continuation adds nothing to the string. A line break in a template means \n, whatever line breaks the
         // file uses.
+        const joined = text.replace(/(\\\\)|\\(?:\r\n|[\n\r\u2028\u2029])/g, "$1");
         if (hasBreak(text))
-          found.push({
-            start: node.start,
-            end: node.end,
-            text: text
-              .replace(/\\(?:\r\n|[\n\r\u2028\u2029])/g, (whole, at: number) => (oddBackslashes(text, at) ? "" : whole))
-              .replace(/\r\n|[\n\r]/g, "\\n"),
-          });
+          found.push({ start: node.start, end: node.end, text: joined.replace(/\r\n|[\n\r]/g, "\\n") });
         return;
       }
       forEachChild(node, visit);
@@ -90,11 +83,4 @@ export class FlatText {
 
 function hasBreak(text: string): boolean {
   return text.search(lineBreaks) >= 0;
-}
-
-/** Whether the backslash at `at` is not itself escaped. */
-function oddBackslashes(text: string, at: number): boolean {
-  let before = 0;
-  while (text[at - 1 - before] === "\\") before++;
-  return before % 2 === 0;
 }

@@ -1,7 +1,7 @@
 /**
  * Finds the local names under which a module imports one of maceken's functions, and recognises calls of that function.
  */
-import { called, type Node } from "./ast.ts";
+import { called, type Node, keyName } from "./ast.ts";
 
 /** The local names of one of maceken's functions in a module, and of namespaces that contain the function. */
 export interface MacekenImports {
@@ -26,22 +26,14 @@ export function importsOf(program: Node, name: string): MacekenImports {
     if (statement.type === "ImportDeclaration" && fromMaceken(statement["source"].value)) {
       for (const specifier of statement["specifiers"] as Node[]) {
         if (specifier.type === "ImportNamespaceSpecifier") namespaces.add(specifier["local"].name);
-        else if (
-          specifier.type === "ImportSpecifier" &&
-          (specifier["imported"].name ?? specifier["imported"].value) === name
-        ) {
+        else if (specifier.type === "ImportSpecifier" && keyName(specifier["imported"]) === name)
           functions.add(specifier["local"].name);
-        }
       }
     }
     if (statement.type !== "VariableDeclaration") continue;
     for (const { id, init } of statement["declarations"] as { id: Node; init: Node | null }[]) {
-      if (
-        init?.type !== "CallExpression" ||
-        init["callee"].name !== "require" ||
-        !fromMaceken(init["arguments"][0]?.value)
-      )
-        continue;
+      const isRequired = init?.type === "CallExpression" && init["callee"].name === "require";
+      if (!isRequired || !fromMaceken(init["arguments"][0]?.value)) continue;
       if (id.type === "Identifier") namespaces.add(id["name"]);
       if (id.type !== "ObjectPattern") continue;
       for (const property of id["properties"] as Node[]) {

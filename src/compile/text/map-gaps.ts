@@ -15,7 +15,8 @@ export function segmentsOf(map: object): readonly (readonly Segment[])[] {
 
 /** Maps each unmapped line of `code` to the position where the last mapped one has ended. */
 export function withoutGaps(map: object, code: string): SourceMapV3 {
-  return encoded(map, filled(segmentsOf(map), code));
+  const mappings = filled(segmentsOf(map), code);
+  return { ...remapping({ ...map, mappings } as SourceMapInput, () => null) } as SourceMapV3;
 }
 
 /**
@@ -50,8 +51,4 @@ function filled(lines: readonly (readonly Segment[])[], code: string): Segment[]
     last = segments.at(-1) ?? last;
     return first === undefined || segments[0]?.[0] === 0 ? segments : [[0, ...first.slice(1, 4)], ...segments];
   });
-}
-
-function encoded(map: object, mappings: Segment[][]): SourceMapV3 {
-  return { ...remapping({ ...map, mappings } as SourceMapInput, () => null) } as SourceMapV3;
 }

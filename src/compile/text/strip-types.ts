@@ -54,10 +54,7 @@ export function stripTypes(
       `this module uses syntax that needs the helper "${unknown}", which does not exist`,
     );
   const { map } = result;
-  const plain =
-    map === undefined
-      ? undefined
-      : { version: 3 as const, sources: map.sources, names: map.names, mappings: map.mappings };
+  const plain = map && { version: 3 as const, sources: map.sources, names: map.names, mappings: map.mappings };
   return { code: result.code, map: plain, helper: helperText(helpers) };
 }
 

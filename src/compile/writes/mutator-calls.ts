@@ -46,25 +46,12 @@ function staticKey(member: Node): string | undefined {
   if (!member["computed"]) return key.type === "Identifier" ? key["name"] : "";
   if (key.type === "Literal") return String(key["value"]);
   if (key.type === "TemplateLiteral" && key["expressions"].length === 0) return key["quasis"][0].value.cooked ?? "";
-  if (
-    key.type === "MemberExpression" &&
-    !key["computed"] &&
-    key["object"].type === "Identifier" &&
-    key["object"].name === "Symbol"
-  )
-    return "";
-  return undefined;
+  return key.type === "MemberExpression" && !key["computed"] && key["object"].name === "Symbol" ? "" : undefined;
 }
 
 /** Whether the object is a literal, which is new and so needs no touch. */
 function isFresh(object: Node): boolean {
-  const node = bare(object);
-  return (
-    node.type === "ArrayExpression" ||
-    node.type === "ObjectExpression" ||
-    node.type === "Literal" ||
-    node.type === "TemplateLiteral"
-  );
+  return ["ArrayExpression", "ObjectExpression", "Literal", "TemplateLiteral"].includes(bare(object).type);
 }
 
 function mutatorCall(state: ModuleState, call: Node, member: Node, name: string): void {
