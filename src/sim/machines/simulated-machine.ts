@@ -1,6 +1,7 @@
 /**
  * A node across all its processes: its disk, its clocks, and how it dies and restarts. A single process is in
  * simulated-process.ts. The faults, and when they happen, are decided elsewhere (fault-plan.ts).
+ * The tests extend both classes for a node whose log is in a database.
  */
 import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
@@ -8,10 +9,9 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { keepAfterPowerLoss, DiskFaults } from "./disk-faults.ts";
 import type { TapListener } from "./kernel-tap.ts";
 import { MemoryDisk, SimulatedCrash } from "./memory-disk.ts";
-import { endsForLog, listenToLatest, type ReplicatedLogs } from "./replicated-logs.ts";
 import { SimulatedClock, type ClockSetting } from "../time/simulated-clock.ts";
 import { SimulatedCrashNote } from "./simulated-crash-note.ts";
-import { SimulatedProcess, type SimulatedNode, dataPath } from "./simulated-process.ts";
+import { SimulatedProcess, type ProcessPorts, type SimulatedNode, dataPath } from "./simulated-process.ts";
 import { writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import type { PowerOutcome } from "./power-outcomes.ts";
 
@@ -31,8 +31,6 @@ export interface MachinePorts extends SimulatedNode {
   readonly maxSyncMs: number;
   /** False if no process ever ends, so that no log is ever read. */
   readonly isLogRead: boolean;
-  /** Undefined if the log is on the disk of the machine. Otherwise each process has a machine of its own. */
-  readonly logs?: ReplicatedLogs | undefined;
   listener(machine: SimulatedMachine): TapListener;
   /** A process has died, or has stopped because of a disk fault. */
   ended(process: SimulatedProcess): void;
@@ -66,18 +64,13 @@ export class SimulatedMachine {
   clock: SimulatedClock;
   readonly diskFaults: DiskFaults;
   disk = new MemoryDisk();
-  /** With a replicated log, the last process that has come to own it, or else one that tries to. */
   process: SimulatedProcess | undefined;
-  /** With a replicated log there can be several: also former owners, and processes that wait to take over. */
-  readonly #living = new Set<SimulatedProcess>();
   /**
    * The kernel of the last process that has run a turn, whether it is still alive or not. It has the last state of the
    * node that anyone can have seen.
    */
   kernel: Kernel | undefined;
   #durable = 0;
-  /** The last process that has recovered the node from a replicated log, and the last turn that it found. */
-  #latest: { readonly process: SimulatedProcess; readonly turn: number } | undefined;
   /** The node has left for ever. */
   hasDeparted = false;
   readonly counts = { starts: 0, deaths: 0, powerLosses: 0, deathsInRecovery: 0 };
@@ -96,7 +89,7 @@ export class SimulatedMachine {
   constructor(ports: MachinePorts) {
     this.#ports = ports;
     this.name = ports.name;
-    this.clock = this.#makeClock();
+    this.clock = new SimulatedClock(ports.timeline, ports.clockSetting());
     this.diskFaults = new DiskFaults(ports.timeline.choices, ports.minSyncMs, ports.maxSyncMs);
     this.#listener = ports.listener(this);
     if (!ports.isLogRead) this.disk.isUnread = (path) => segment.test(path);
@@ -111,75 +104,31 @@ export class SimulatedMachine {
     return this.process?.isReady === true && !this.process.isDead;
   }
 
-  /** A process that takes requests. While a former owner lives, a client may also reach that one. */
+  /** A process that takes requests. */
   reached(): SimulatedProcess | undefined {
-    if (this.#living.size <= 1) return this.isReady ? this.process : undefined;
-    const ready = [...this.#living].filter(({ isReady, isDead }) => isReady && !isDead);
-    return ready[this.#ports.timeline.choices.choose(Math.max(1, ready.length), "which process")];
+    return this.isReady ? this.process : undefined;
   }
 
   start(): void {
     if (this.process !== undefined || this.hasDeparted) return;
-    const { logs } = this.#ports;
-    this.process = this.#makeProcess();
-    if (logs === undefined) this.#run(this.process);
-    else this.#startWhenOwner(this.process, logs);
+    this.process = this.makeProcess();
+    this.run(this.process);
   }
 
-  /** Another machine starts the node as well, whatever has become of its process. */
-  startElsewhere(logs: ReplicatedLogs): void {
-    if (!this.hasDeparted) this.#startWhenOwner(this.#makeProcess(), logs);
-  }
-
-  #startWhenOwner(process: SimulatedProcess, logs: ReplicatedLogs): void {
-    const { timeline } = this.#ports;
-    process.own(logs).then(
-      () =>
-        timeline.after(0, process, () => {
-          // Another process may have taken over while this one read the log.
-          if (process.isOwner) {
-            this.process = process;
-            this.clock = process.clock;
-          }
-          this.#run(process);
-        }),
-      (error: unknown) => {
-        if (process.isDead) return;
-        process.isDead = true;
-        this.#stopped(process, error);
-      },
-    );
-  }
-
-  #makeClock(): SimulatedClock {
-    return new SimulatedClock(this.#ports.timeline, this.#ports.clockSetting());
-  }
-
-  #makeProcess(): SimulatedProcess {
+  protected makeProcess(): SimulatedProcess {
     this.counts.starts++;
-    const { timeline, logs, app, tampering } = this.#ports;
+    const { timeline, app, tampering } = this.#ports;
     const [dieAt, ...again] = this.#again;
-    const isLatest = (): boolean => this.#latest?.process === process;
-    let wasLatest = false;
-    const takesOver = (turn: number): void => {
-      if (!process.isOwner) return;
-      this.#latest = { process, turn };
-      wasLatest = true;
-    };
-    const process: SimulatedProcess = new SimulatedProcess({
+    const process: SimulatedProcess = this.newProcess({
       ...this.#ports,
-      app: tampering?.deployed?.(this.name, app) ?? logs?.deployed(this.name, app) ?? app,
-      disk: logs === undefined ? this.disk : new MemoryDisk(),
+      app: tampering?.deployed?.(this.name, app) ?? app,
+      disk: this.disk,
       diskFaults: this.diskFaults,
       crashNote: this.#crashNote.open(),
-      clock: logs === undefined ? this.clock : this.#makeClock(),
-      listener: logs === undefined ? this.#listener : listenToLatest(takesOver, isLatest, this.#listener),
+      clock: this.clock,
+      listener: this.#listener,
       newIncarnation: () => this.#newIncarnation(),
       becameDurable: (turn) => {
-        if (logs !== undefined && !isLatest()) {
-          if (wasLatest) this.#formerBecameDurable(turn);
-          return;
-        }
         if (turn < this.#durable)
           this.#ports.violated(
             "K7 watermarks are monotone",
@@ -188,9 +137,8 @@ export class SimulatedMachine {
         this.#durable = Math.max(this.#durable, turn);
       },
       dies: () => this.#dies(process),
-      stopped: (error) => this.#stopped(process, error),
+      stopped: (error) => this.stopped(process, error),
     });
-    this.#living.add(process);
     if (dieAt !== undefined && !this.isHealed) {
       process.dieAt = dieAt;
       this.#death = { power: timeline.choices.choose(2, "death again") === 0 ? undefined : "some", downMs: 5, again };
@@ -200,24 +148,28 @@ export class SimulatedMachine {
     return process;
   }
 
-  /** A former owner may learn of a commit after the failover. Its successor must have recovered that commit. */
-  #formerBecameDurable(turn: number): void {
-    const found = this.#latest?.turn ?? 0;
-    if (turn > found)
-      this.#ports.violated(
-        "K1 what was durable is recovered",
-        `turn ${turn} of ${this.name} became durable for a former owner, and its successor has found ${found}`,
-      );
+  protected newProcess(ports: ProcessPorts): SimulatedProcess {
+    return new SimulatedProcess(ports);
   }
 
-  #run(process: SimulatedProcess): void {
+  /** False once the process has been removed. */
+  protected has(process: SimulatedProcess): boolean {
+    return this.process === process;
+  }
+
+  /** Whether a fault explains why the process has stopped with this error code. */
+  protected mayStopWith(code: string, _process: SimulatedProcess): boolean {
+    return diskCodes.has(code) && (this.diskFaults.met || this.disk.capacityBytes < Infinity);
+  }
+
+  protected run(process: SimulatedProcess): void {
     try {
       process.start();
     } catch (error) {
       if (error instanceof SimulatedCrash || process.isDead) return;
       process.isDead = true;
       if (error instanceof MaceKenError && programCodes.has(error.code)) throw error;
-      this.#stopped(process, error);
+      this.stopped(process, error);
     }
   }
 
@@ -264,7 +216,7 @@ export class SimulatedMachine {
     const { process } = this;
     if (process === undefined) return;
     process.isDead = true;
-    this.#removeProcess(process, true);
+    this.removeProcess(process, true);
   }
 
   #dies(process: SimulatedProcess): void {
@@ -274,7 +226,7 @@ export class SimulatedMachine {
     if (!process.isReady) this.counts.deathsInRecovery++;
     // The code of the dead process is still on the stack, so the rest has to wait for the next event.
     this.#ports.timeline.after(0, undefined, () => {
-      if (!this.#living.has(process)) return;
+      if (!this.has(process)) return;
       this.#ports.timeline.note(
         this.name,
         death.power === undefined
@@ -282,7 +234,7 @@ export class SimulatedMachine {
           : `loses power: of ${this.disk.unsynced.length} unsynced operations is left: ${death.power}`,
       );
       if (death.power !== undefined) this.counts.powerLosses++;
-      this.#removeProcess(process, death.power !== undefined);
+      this.removeProcess(process, death.power !== undefined);
       this.disk =
         death.power === undefined
           ? this.disk.restart()
@@ -292,15 +244,9 @@ export class SimulatedMachine {
     });
   }
 
-  /**
-   * Handles a process that has stopped with an error. That is a violation unless a fault of its disk or log explains
-   * it.
-   */
-  #stopped(process: SimulatedProcess, error: unknown): void {
-    const code = error instanceof MaceKenError ? error.code : "";
-    const forDisk = diskCodes.has(code) && (this.diskFaults.met || this.disk.capacityBytes < Infinity);
-    const forLog = this.#ports.logs !== undefined && endsForLog(code, process.driver !== undefined);
-    if (!forDisk && !forLog) {
+  /** Handles a process that has stopped with an error. That is a violation unless a fault explains it. */
+  protected stopped(process: SimulatedProcess, error: unknown): void {
+    if (!this.mayStopWith(error instanceof MaceKenError ? error.code : "", process)) {
       const property = error instanceof AssertionFailure ? "no assertion fails" : "a node stops only for its disk";
       this.#ports.violated(property, `${this.name}: ${stackOf(error) ?? nameAndMessageOf(error)}`, error);
       return;
@@ -310,20 +256,19 @@ export class SimulatedMachine {
 
   #startAgain(process: SimulatedProcess, why: string, downMs = restartAfterFaultMs): void {
     this.#ports.timeline.after(0, undefined, () => {
-      if (!this.#living.has(process)) return;
+      if (!this.has(process)) return;
       this.#ports.timeline.note(this.name, why);
-      this.#removeProcess(process, false);
+      this.removeProcess(process, false);
       this.disk = this.disk.restart();
       this.#ports.timeline.after(downMs, undefined, () => this.start());
     });
   }
 
-  /** The process stops cleanly, and another one goes on with its data. Only a replicated log takes it to a machine with other clocks. */
+  /** The process stops cleanly, and another one goes on with its data. */
   move(downMs: number): void {
     const { process } = this;
     if (process === undefined || !this.isReady || this.#moving === process) return;
     this.#moving = process;
-    if (this.#ports.logs !== undefined) this.startElsewhere(this.#ports.logs);
     this.stop(process, downMs);
   }
 
@@ -346,9 +291,8 @@ export class SimulatedMachine {
     );
   }
 
-  #removeProcess(process: SimulatedProcess, withMachine: boolean): void {
+  protected removeProcess(process: SimulatedProcess, withMachine: boolean): void {
     if (this.process === process) this.process = undefined;
-    this.#living.delete(process);
     this.#ports.network.died(process.transport, withMachine);
     this.#ports.ended(process);
   }
@@ -358,7 +302,7 @@ export class SimulatedMachine {
     const { process } = this;
     if (process === undefined) return;
     process.isDead = true;
-    this.#removeProcess(process, false);
+    this.removeProcess(process, false);
     this.disk = this.disk.restart();
   }
 

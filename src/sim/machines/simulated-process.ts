@@ -11,7 +11,7 @@ import type { Scheduled, Scheduler } from "../../driver/ports.ts";
 import { SpaceWatch } from "../../driver/space-watch.ts";
 import { runningHeap } from "../../heap/changes/barrier.ts";
 import { type Attempt, type CrashNote, runOf } from "../../kernel/contract/crash-note.ts";
-import type { EffectRequest, Note } from "../../kernel/contract/kernel-effect.ts";
+import type { EffectRequest, Note, KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { ChooseOwner } from "../../kernel/contract/kernel-observer.ts";
 import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
 import { Kernel } from "../../kernel/kernel.ts";
@@ -29,9 +29,9 @@ import { KernelTap, type TapListener } from "./kernel-tap.ts";
 import { SimulatedCrash, type MemoryDisk } from "./memory-disk.ts";
 import type { SimulatedClock } from "../time/simulated-clock.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
-import type { FollowedNode, LoadingProcess, ReplicatedLog, ReplicatedLogs } from "./replicated-logs.ts";
 import { SimulatedTransport, type TransportOwner } from "./simulated-transport.ts";
 import type { Timeline } from "../time/timeline.ts";
+import type { Disk } from "../../log/disk/disk.ts";
 
 /** Where each simulated node has its data directory. */
 export const dataPath = "/data";
@@ -125,10 +125,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   readonly transport: SimulatedTransport;
   readonly scheduler: Scheduler;
   readonly #ports: ProcessPorts;
-  #log: ReplicatedLog | undefined;
-  /** The node as this process has loaded it while it was a standby. */
-  #loaded: FollowedNode | undefined;
-  readonly #stepClock: MachineClock;
+  protected readonly stepClock: MachineClock;
   readonly #space: SpaceWatch;
   readonly #sorted: SortedFiles | undefined;
 
@@ -136,7 +133,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     this.#ports = ports;
     this.name = ports.name;
     this.scheduler = this.#makeScheduler();
-    this.#stepClock = new MachineClock(ports.clock);
+    this.stepClock = new MachineClock(ports.clock);
     this.#space = new SpaceWatch(this.scheduler, (note) => ports.onNote(note));
     const defers = (): boolean => ports.timeline.choices.choose(2, "deferred read") === 1;
     this.#sorted = ports.hasDisk ? new SortedFiles(ports.disk, dataPath, { cacheBytes, defers }) : undefined;
@@ -197,35 +194,6 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     return this.#ports.disk;
   }
 
-  /** Whether the process owns its replicated log. False if the log is on its own disk. */
-  get isOwner(): boolean {
-    return this.#log?.isOwned === true;
-  }
-
-  /** Comes before `start` if the log of the node is not on this machine. Rejects with what ends the process. */
-  async own(logs: ReplicatedLogs): Promise<void> {
-    this.#attachDisk();
-    const log = logs.open(this);
-    this.#log = log;
-    this.#loaded = await log.own(() => this.#loading());
-    const { disk } = log;
-    // These callbacks come from promises, which would swallow the crash of a process.
-    const sync = disk.sync.bind(disk);
-    const syncDirectory = disk.syncDirectory.bind(disk);
-    disk.sync = (file, callback) => sync(file, (error) => this.orFail(() => callback(error)));
-    disk.syncDirectory = (path, callback) => syncDirectory(path, (error) => this.orFail(() => callback(error)));
-  }
-
-  #loading(): LoadingProcess {
-    this.kernel = this.#makeKernel(undefined);
-    return {
-      kernel: this.kernel,
-      makeCopy: () => this.#makeKernel(undefined),
-      atStart: () => this.#stepClock.now(),
-      openLog: (known) => this.#findLog(known),
-    };
-  }
-
   /** Resolves when everything is durable and another process may begin. */
   async stop(): Promise<void> {
     const { kernel, driver, scheduler } = this;
@@ -245,25 +213,18 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       await new Promise<void>((resolve) => scheduler.pause(2, resolve));
     driver!.stop();
     await new Promise<void>((resolve) => driver!.log!.close(resolve));
-    await this.#log?.release();
   }
 
   /** Throws SimulatedCrash, or any error that a start can throw. */
   start(): void {
     const { network } = this.#ports;
-    this.#attachDisk();
-    const { scheduler } = this;
-    const stepClock = this.#stepClock;
-    const loaded = this.#loaded;
-    const found = loaded?.found ?? (this.#ports.hasDisk ? this.#findLog() : undefined);
-    if (loaded === undefined) this.kernel = this.#makeKernel(found?.directory.manifest.restoredAs);
-    const { kernel } = this;
-    const woken = loaded?.effects ?? recover(kernel, found, stepClock.now());
+    this.attachDisk();
+    const { found, effects: woken } = this.load();
+    const { kernel, scheduler, stepClock } = this;
     const log = found?.begin() ?? null;
     if (woken !== undefined) this.#ports.becameDurable(log!.durableTurn);
     if (log !== null) this.#space.log = log;
-    const driver = new Driver({
-      ownership: this.#log,
+    const driver = this.startDriver({
       scheduler,
       clock: stepClock,
       random: kernel.view.options.random,
@@ -276,8 +237,6 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       maxAlarmMs: this.#ports.maxAlarmMs,
       onFatal: (error) => this.#fatal(error),
     });
-    this.driver = driver;
-    this.#log?.whenLost((error) => driver.fail(error));
     if (log !== null) this.#ports.tampering?.started?.(kernel, driver, log);
     const effects = woken ?? kernel.birth(stepClock.now());
     network.listen(this.transport);
@@ -308,10 +267,25 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     });
   }
 
-  #findLog(known?: KnownSegments): FoundLog {
+  /** Makes the kernel, and recovers it from the log. There are no `effects` if the node has yet to be born. */
+  protected load(disk: Disk = this.disk): {
+    readonly found: FoundLog | undefined;
+    readonly effects: KernelEffect[] | undefined;
+  } {
+    const found = this.#ports.hasDisk ? this.findLog(disk) : undefined;
+    this.kernel = this.makeKernel(found?.directory.manifest.restoredAs);
+    return { found, effects: recover(this.kernel, found, this.stepClock.now()) };
+  }
+
+  protected startDriver(ports: ConstructorParameters<typeof Driver>[0]): Driver {
+    this.driver = new Driver(ports);
+    return this.driver;
+  }
+
+  protected findLog(disk: Disk, known?: KnownSegments): FoundLog {
     const { makeSyncPolicy } = this.#ports;
     return findLog(
-      this.#log?.disk ?? this.#ports.disk,
+      disk,
       { path: dataPath, name: this.name, salt: () => this.#ports.timeline.choices.choose(2 ** 31 - 1, "salt") },
       {
         ...this.#ports.log,
@@ -327,7 +301,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     );
   }
 
-  #makeKernel(restoredAs: string | undefined): Kernel {
+  protected makeKernel(restoredAs: string | undefined): Kernel {
     const { name, app, part, peering, limits, audit, listener, clock, timeline, newIncarnation, watch } = this.#ports;
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
     const { chooseOwner } = this.#ports;
@@ -363,7 +337,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
    * Connects the disk's hooks to this process, so that operations take simulated time, may fail, and are points at
    * which it may die.
    */
-  #attachDisk(): void {
+  protected attachDisk(): void {
     const { disk, diskFaults, timeline } = this.#ports;
     disk.clock = () => this.#nowMs;
     disk.fault = (operation) => {

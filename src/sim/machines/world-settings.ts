@@ -104,10 +104,8 @@ export function sleepAtRandom(choices: ChoiceSource, { areLogsRead }: WorldSetti
 export function ownersAtRandom(choices: ChoiceSource): ChooseOwner {
   const what = "owner";
   const priorities = new Map<string, number>();
-  const priorityOf = (owner: string): number => {
-    if (!priorities.has(owner)) priorities.set(owner, choices.choose(1 << 20, what));
-    return priorities.get(owner)!;
-  };
+  const priorityOf = (owner: string): number =>
+    priorities.getOrInsertComputed(owner, () => choices.choose(1 << 20, what));
   let way: "rotation" | "lot" | "priorities" | undefined;
   return (owners) => {
     way ??= oneOf(choices, ["rotation", "lot", "priorities", "priorities"], what);

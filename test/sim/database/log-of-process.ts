@@ -10,7 +10,7 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
 import { StartAgain } from "#maceken/node/handover/new-process.js";
 import { Standby } from "#maceken/node/handover/new-database-standby.js";
-import type { FollowedNode, LoadingProcess, ReplicatedLog } from "#maceken/sim/machines/replicated-logs.js";
+import type { FollowedNode, LoadingProcess, ReplicatedLog } from "./replicated-machine.ts";
 import { dataPath } from "#maceken/sim/machines/simulated-process.js";
 import type { ProcessPorts } from "./process-ports.ts";
 

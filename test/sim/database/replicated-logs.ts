@@ -3,16 +3,17 @@
  * that are lost, cut off or suspended while others take over, servers that fail, and commits whose outcome nobody is told.
  */
 import { between, oneOf } from "#maceken/sim/time/choices.js";
-import type { LoggedWorld, ReplicatedLog, ReplicatedLogs } from "#maceken/sim/machines/replicated-logs.js";
 import { maskedFaults } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import { messageOf } from "#maceken/base/error.js";
 import { AppDefinition } from "#maceken/service/app.js";
-import type { SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
+import type { MachinePorts } from "#maceken/sim/machines/simulated-machine.js";
 import type { SimulatedProcess } from "#maceken/sim/machines/simulated-process.js";
+import type { Timeline } from "#maceken/sim/time/timeline.js";
 import { LogOfProcess } from "./log-of-process.ts";
 import { ProcessPorts } from "./process-ports.ts";
 import { ReadWatch } from "./read-watch.ts";
+import { type ReplicatedLog, type ReplicatedLogs, ReplicatedMachine } from "./replicated-machine.ts";
 import { Servers } from "./servers.ts";
 
 const faults = [
@@ -72,6 +73,13 @@ export function onlyStandbys(counts: Record<string, number>): InternalOptions {
   return { ...replicated(counts), faults: [], schedule: [], logs: () => new DatabaseLogs(counts, true) };
 }
 
+/** What these logs need of the simulated world. */
+interface LoggedWorld {
+  readonly timeline: Timeline;
+  readonly machines: ReadonlyMap<string, ReplicatedMachine>;
+  violated(property: string, what: string): void;
+}
+
 class DatabaseLogs implements ReplicatedLogs {
   /** How often each has happened, and how often another process has come to own a log. */
   readonly counts: Record<string, number>;
@@ -90,13 +98,17 @@ class DatabaseLogs implements ReplicatedLogs {
     this.#isCalm = isCalm;
   }
 
+  machine(ports: MachinePorts): ReplicatedMachine {
+    return new ReplicatedMachine(ports, this);
+  }
+
   begin(world: LoggedWorld, faultyMs: number): void {
     this.#world = world;
     this.#servers = new Servers(world.timeline);
     this.#reads = new ReadWatch(this.#servers, (property, what) => world.violated(property, what));
     const { choices } = world.timeline;
-    const start = (machine: SimulatedMachine): void =>
-      void world.timeline.after(between(choices, 0, 1_000, "standbys"), undefined, () => machine.startElsewhere(this));
+    const start = (machine: ReplicatedMachine): void =>
+      void world.timeline.after(between(choices, 0, 1_000, "standbys"), undefined, () => machine.startElsewhere());
     if (this.#isCalm) return this.#loseOwners(faultyMs, start);
     for (const machine of world.machines.values())
       for (let left = choices.choose(mostStandbys + 1, "standbys"); left > 0; left--) start(machine);
@@ -109,7 +121,7 @@ class DatabaseLogs implements ReplicatedLogs {
     }
   }
 
-  #loseOwners(faultyMs: number, start: (machine: SimulatedMachine) => void): void {
+  #loseOwners(faultyMs: number, start: (machine: ReplicatedMachine) => void): void {
     const world = this.#world;
     const { machines, timeline } = world;
     for (const machine of machines.values()) {
@@ -142,18 +154,18 @@ class DatabaseLogs implements ReplicatedLogs {
     timeline.note(fault.includes("node") ? machine.name : "", `FAULT ${fault}, ${Math.round(ms)} ms`);
     switch (fault) {
       case "another machine starts the node":
-        return machine.startElsewhere(this);
+        return machine.startElsewhere();
       case "two machines start the node":
-        machine.startElsewhere(this);
-        return machine.startElsewhere(this);
+        machine.startElsewhere();
+        return machine.startElsewhere();
       case "the owner is cut off, and another machine starts the node":
         owner?.cut();
         later(() => owner?.join());
-        return machine.startElsewhere(this);
+        return machine.startElsewhere();
       case "the owner is suspended, and another machine starts the node":
         owner?.process.clock.slept(ms);
         owner?.process.stall(ms);
-        return machine.startElsewhere(this);
+        return machine.startElsewhere();
       case "the database is away":
         for (const each of this.#processes) each.cut();
         return later(() => this.#join());
@@ -189,7 +201,7 @@ class DatabaseLogs implements ReplicatedLogs {
         return machine.process && machine.stop(machine.process);
       case "a newer version is deployed":
         this.#deployed.set(machine.name, (this.#deployed.get(machine.name) ?? 1) + 1);
-        return machine.startElsewhere(this);
+        return machine.startElsewhere();
       case "a standby is cut off":
         other?.cut();
         return later(() => other?.join());
@@ -197,7 +209,7 @@ class DatabaseLogs implements ReplicatedLogs {
         other?.process.clock.slept(ms);
         return other?.process.stall(ms);
       case "a standby misses that a failover takes back what it has read":
-        machine.startElsewhere(this);
+        machine.startElsewhere();
         return void timeline.after(followsMs, undefined, () => {
           servers.isReplicaAway = true;
           timeline.after(readsMs, undefined, () => servers.cancel());
@@ -207,7 +219,7 @@ class DatabaseLogs implements ReplicatedLogs {
             );
             standby?.cut();
             loseOwner();
-            machine.startElsewhere(this);
+            machine.startElsewhere();
             servers.failOver(ms / 10, ms / 10);
             servers.joinReplica();
             timeline.after(longestMs, undefined, () => standby?.join());
@@ -273,7 +285,7 @@ class DatabaseLogs implements ReplicatedLogs {
         timeline.note(name, message);
         if (message.startsWith("this process is a standby")) isPatient = message.includes("not after a crash");
         if (message.includes("This process does not take over"))
-          timeline.after(operatorMs, undefined, () => machine.startElsewhere(this));
+          timeline.after(operatorMs, undefined, () => machine.startElsewhere());
       },
       opens: () => void (version = machine.kernel?.view.state.version ?? version),
       owned: () => {
