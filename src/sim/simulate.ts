@@ -206,10 +206,9 @@ export interface InternalOptions<Time extends DurationLike = number> extends Sim
   readonly limits?: { readonly [limit: string]: any };
   /** For tests of logs that are not on the disks of the machines. Called for each run. */
   readonly logs?: (seed: number) => {
+    machine(ports: any): any;
     begin(world: any, faultyMs: number): void;
     heal(): void;
-    deployed(node: string, app: AppDefinition): AppDefinition;
-    open(process: any): any;
   };
   /** Called now and then while a seed runs, also when it runs again with fewer faults. */
   readonly atWork?: (seed: number) => void;
@@ -243,11 +242,11 @@ export async function simulate(
   validateOptions("the simulation", given, simulateOptionTypes);
   const options: InternalOptions<DurationLike> = given;
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
-  const figures = new Figures();
+  const begunMs = performance.now();
   const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set(), failedCalls: new FailedCalls() };
   let last: ReturnType<typeof resultOfRun> = { traceHash: "", answers: new Map(), unanswered: new Map() };
   let violation: SimulationViolation | undefined;
-  let sums = figures.figures();
+  let figures = noFigures;
   let mayPrintNotice = options.maxTurnsInARow === undefined;
   const onCircling = (notice: string): void => {
     if (mayPrintNotice) process.stderr.write(`${notice}\n`);
@@ -260,16 +259,15 @@ export async function simulate(
       onCircling,
     });
     last = resultOfRun(world);
-    figures.add(world);
-    sums = figures.figures();
-    onProgress?.(sums);
+    figures = figuresAfter(figures, world, performance.now() - begunMs);
+    onProgress?.(figures);
     if (world.violation !== undefined)
       violation = await explain(definition, seed, options, world.violation, world.isLivelock);
     if (violation !== undefined || signal?.aborted === true) break;
     await new Promise((resolve) => setImmediate(resolve));
   }
   return {
-    figures: sums,
+    figures,
     ...last,
     violation,
     unreached: unreachedOf(definition.properties, seen.reached),
@@ -350,16 +348,12 @@ function planOf(definition: WorldDefinition, seed: number, options: SimulateOpti
   };
 }
 
-interface Watchers extends Pick<WorldOptions, "seen" | "onCircling"> {
-  readonly trace?: WorldOptions["trace"];
-}
-
 async function runSeed(
   definition: WorldDefinition,
   seed: number,
   options: InternalOptions<DurationLike>,
   plan: RunPlan,
-  { trace, seen, onCircling }: Watchers = {},
+  watchers: Pick<WorldOptions, "trace" | "seen" | "onCircling"> = {},
 ): Promise<World> {
   const world = new World(definition, {
     choices: new SeededChoices(seed),
@@ -369,13 +363,11 @@ async function runSeed(
     calls: plan.calls,
     settleMs: optionMs("settleMs", options.settleMs ?? settleMs),
     maxTurnsInARow: options.maxTurnsInARow,
-    onCircling,
     checksReference: options.reference ?? true,
-    ...(trace === undefined ? {} : { trace }),
-    ...(seen === undefined ? {} : { seen }),
-    ...(options.tampering === undefined ? {} : { tampering: options.tampering }),
-    ...(options.logs === undefined ? {} : { logs: options.logs(seed) }),
-    ...(options.atWork === undefined ? {} : { atWork: () => options.atWork!(seed) }),
+    tampering: options.tampering,
+    logs: options.logs?.(seed),
+    atWork: options.atWork?.bind(undefined, seed),
+    ...watchers,
   });
   await world.run();
   return world;
@@ -452,40 +444,35 @@ function madeCalls({ clients }: World): MadeCall[] {
     .sort((a, b) => a.atMs - b.atMs);
 }
 
-class Figures {
-  readonly #begunMs = performance.now();
-  readonly #faults = new Map<FaultKind, number>();
-  readonly #sums = {
-    runs: 0,
-    turns: 0,
-    turnsUndone: 0,
-    events: 0,
-    crashes: 0,
-    powerLosses: 0,
-    crashesInRecovery: 0,
-    recoveries: 0,
-    connections: 0,
-    simulatedMs: 0,
-  };
+const noFigures: SimulationFigures = {
+  runs: 0,
+  turns: 0,
+  turnsUndone: 0,
+  events: 0,
+  crashes: 0,
+  powerLosses: 0,
+  crashesInRecovery: 0,
+  recoveries: 0,
+  connections: 0,
+  simulatedMs: 0,
+  realMs: 0,
+  faults: {},
+};
 
-  add(world: World): void {
-    const sums = this.#sums;
-    sums.runs++;
-    sums.turns += world.history.executed;
-    sums.turnsUndone += world.history.undone;
-    sums.events += world.timeline.events;
-    sums.simulatedMs += world.timeline.nowMs;
-    sums.connections += world.network.connections;
-    for (const { counts } of world.machines.values()) {
-      sums.crashes += counts.deaths;
-      sums.powerLosses += counts.powerLosses;
-      sums.crashesInRecovery += counts.deathsInRecovery;
-      sums.recoveries += counts.starts;
-    }
-    for (const [kind, count] of world.injection.counts) this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
+function figuresAfter(before: SimulationFigures, world: World, realMs: number): SimulationFigures {
+  const sums = { ...before, realMs, faults: { ...before.faults } };
+  sums.runs++;
+  sums.turns += world.history.executed;
+  sums.turnsUndone += world.history.undone;
+  sums.events += world.timeline.events;
+  sums.simulatedMs += world.timeline.nowMs;
+  sums.connections += world.network.connections;
+  for (const { counts } of world.machines.values()) {
+    sums.crashes += counts.deaths;
+    sums.powerLosses += counts.powerLosses;
+    sums.crashesInRecovery += counts.deathsInRecovery;
+    sums.recoveries += counts.starts;
   }
-
-  figures(): SimulationFigures {
-    return { ...this.#sums, realMs: performance.now() - this.#begunMs, faults: Object.fromEntries(this.#faults) };
-  }
+  for (const [kind, count] of world.injection.counts) sums.faults[kind] = (sums.faults[kind] ?? 0) + count;
+  return sums;
 }

@@ -72,15 +72,10 @@ export class FaultInjection {
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
     switch (fault.kind) {
       case "crash":
-        return machine!.dieSoon(
-          { power: undefined, downMs: fault.downMs, again: fault.again ?? [] },
-          fault.operations ?? 0,
-        );
-      case "power loss":
-        return machine!.dieSoon(
-          { power: fault.outcome, downMs: fault.downMs, again: fault.again ?? [] },
-          fault.operations ?? 0,
-        );
+      case "power loss": {
+        const power = fault.kind === "crash" ? undefined : fault.outcome;
+        return machine!.dieSoon({ power, downMs: fault.downMs, again: fault.again ?? [] }, fault.operations ?? 0);
+      }
       case "move":
         return machine!.move(fault.downMs);
       case "pause":
@@ -164,10 +159,8 @@ export class FaultInjection {
    * value returns.
    */
   #change<T extends object, K extends keyof T>(ms: number, target: T, what: K, amount: T[K]): void {
-    const changes = this.#changes.get(target) ?? new Map<PropertyKey, Change>();
-    this.#changes.set(target, changes);
-    const change = changes.get(what) ?? { before: target[what], amounts: [] };
-    changes.set(what, change);
+    const changes = this.#changes.getOrInsert(target, new Map());
+    const change = changes.getOrInsert(what, { before: target[what], amounts: [] });
     const own = { amount };
     change.amounts.push(own);
     target[what] = amount;

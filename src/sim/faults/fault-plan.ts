@@ -180,14 +180,8 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
     downMs: between(choices, 1, Math.min(5_000, horizonMs / 4), "plan"),
     again: Array.from({ length: chance(choices, 400, "plan") ? 1 + below(3) : 0 }, () => below(80)),
   };
-  const pair = (): { from: string; to: string } => ({
-    from: node,
-    to: oneOf(
-      choices,
-      nodes.filter((other) => other !== node),
-      "plan",
-    ),
-  });
+  const others = nodes.filter((other) => other !== node);
+  const pair = (): { from: string; to: string } => ({ from: node, to: oneOf(choices, others, "plan") });
   switch (kind) {
     case "crash":
       return { kind, atMs, node, ...death };

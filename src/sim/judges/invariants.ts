@@ -152,19 +152,9 @@ export class InvariantWatch implements TapListener {
   ran(ran: TappedTurn): void {
     const { history, timeline } = this.#ports;
     const { name } = this.#machine;
-    const { clock, wallMs, randoms, loaded, consumed, outputs, parked } = ran;
+    const { clock, consumed, outputs, parked } = ran;
     this.#ports.committed(ran);
-    history.add(this.#history, {
-      order: history.nextOrder(),
-      node: name,
-      clock,
-      wallMs,
-      randoms,
-      loaded,
-      consumed,
-      outputs,
-      parked,
-    });
+    history.add(this.#history, ran);
     for (const { node, payload } of outputs.messages)
       this.#peer(node)?.sent.sent.push({ turn: clock.turnNumber, payload });
     if (consumed.kind === "message") this.#peer(consumed.from)!.received.consumed.push(clock.turnNumber);
@@ -182,7 +172,7 @@ export class InvariantWatch implements TapListener {
   postponed(turn: TappedTurn, why: string): void {
     const { history, timeline } = this.#ports;
     const { name } = this.#machine;
-    history.addPostponed(this.#history, { ...turn, order: history.nextOrder(), node: name });
+    history.addPostponed(this.#history, turn);
     if (timeline.trace !== undefined) timeline.note(name, `${this.#words} has to wait: ${why}`);
   }
 

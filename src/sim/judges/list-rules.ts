@@ -26,8 +26,7 @@ export function findDrift(executor: TurnExecutor, nowMs: number): string | undef
     const clock = { now: nowMs, turnNumber: 0, lastId: 0 };
     // A function that uses chance must not draw from the choices of the world, or checking would change the run.
     const asleep = [...sleepersOf(executor.state)];
-    const drift = runTrapped({ wallMs: nowMs, random: () => 1 / Math.PI }, () => executor.findListDrift(clock, asleep));
-    return drift;
+    return runTrapped({ wallMs: nowMs, random: () => 1 / Math.PI }, () => executor.findListDrift(clock, asleep));
   } catch (error) {
     if (error instanceof MaceKenError && error.code === "MK_LIST_FAILED") return error.message;
     throw error;

@@ -83,12 +83,8 @@ function findAmongOldest<T>(
   table: ReadonlyMap<number, T>,
   isIt: (entry: T, id: number) => boolean,
 ): number | undefined {
-  let compared = 0;
-  for (const [id, entry] of table) {
-    if (isIt(entry, id)) return id;
-    if (++compared === maxCompared) break;
-  }
-  return undefined;
+  const oldest = table.entries().take(maxCompared);
+  return oldest.find(([id, entry]) => isIt(entry, id))?.[0];
 }
 
 function serviceOf(message: LocalMessage): string | undefined {

@@ -49,15 +49,8 @@ export function referenceDifference(
 ): string | undefined {
   const nodes = new Map(members.map((member) => [member.name, new ReferenceNode(member, calls)]));
   const sent = new Map<string, { readonly payloads: Uint8Array[]; next: number }>();
-  const channel = (from: string, to: string): { readonly payloads: Uint8Array[]; next: number } => {
-    const key = `${from} ${to}`;
-    let known = sent.get(key);
-    if (known === undefined) {
-      known = { payloads: [], next: 0 };
-      sent.set(key, known);
-    }
-    return known;
-  };
+  const channel = (from: string, to: string): { readonly payloads: Uint8Array[]; next: number } =>
+    sent.getOrInsert(`${from} ${to}`, { payloads: [], next: 0 });
   for (const turn of turns) {
     const { node, consumed, outputs, clock } = turn;
     const where = `turn ${clock.turnNumber} of ${node}`;
@@ -111,25 +104,12 @@ function differenceWithSleepers(state: NodeState, reference: NodeState, name: st
   const comparable = (each: NodeState): Record<string, unknown> => {
     const { services, local, deferred, sessions, ended, erasing } = each;
     const suspended = Array.from(everySuspendedCall(each), ({ what }) => what).sort();
-    return {
-      services,
-      ...wholeTables(each),
-      local,
-      deferred,
-      sessions,
-      ended,
-      erasing,
-      suspended,
-    };
+    return { services, ...wholeTables(each), local, deferred, sessions, ended, erasing, suspended };
   };
   const whole = comparable(state);
   const { keyed, dead, holds, timers, calls, effects } = whole as ReturnType<typeof wholeTables>;
-  return graphDifference(
-    whole,
-    comparable(reference),
-    name,
-    new Set([keyed, dead, holds, timers, calls, effects, ...tablesOf(state)]),
-  );
+  const unordered = new Set([keyed, dead, holds, timers, calls, effects, ...tablesOf(state)]);
+  return graphDifference(whole, comparable(reference), name, unordered);
 }
 
 /** Tables that are only read by key. Their order does not count: an undone delete may have moved an entry. */

@@ -33,6 +33,7 @@ export interface ChannelHistory {
  * channels by receiver.
  */
 export interface NodeHistory {
+  readonly name: string;
   last: number;
   readonly turns: RecordedTurn[];
   readonly channels: Map<string, ChannelHistory>;
@@ -48,7 +49,7 @@ export class TurnHistory {
 
   constructor(nodes: readonly string[], keepsTurns: boolean) {
     this.#keepsTurns = keepsTurns;
-    for (const node of nodes) this.#nodes.set(node, { last: 0, turns: [], channels: new Map() });
+    for (const node of nodes) this.#nodes.set(node, { name: node, last: 0, turns: [], channels: new Map() });
   }
 
   /**
@@ -63,31 +64,22 @@ export class TurnHistory {
   channel(from: string, to: string): ChannelHistory | undefined {
     const channels = this.#nodes.get(from)?.channels;
     if (channels === undefined || from === to || !this.#nodes.has(to)) return undefined;
-    let channel = channels.get(to);
-    if (channel === undefined) {
-      channel = { sent: [], consumed: [] };
-      channels.set(to, channel);
-    }
-    return channel;
-  }
-
-  nextOrder(): number {
-    return ++this.#lastOrder;
+    return channels.getOrInsert(to, { sent: [], consumed: [] });
   }
 
   /** Adds a turn of this node. The caller records its messages in the channels. */
-  add(node: NodeHistory, turn: RecordedTurn): void {
+  add(node: NodeHistory, turn: TappedTurn): void {
     this.executed++;
     node.last = turn.clock.turnNumber;
-    if (this.#keepsTurns) node.turns.push(turn);
+    if (this.#keepsTurns) node.turns.push({ ...turn, order: ++this.#lastOrder, node: node.name });
   }
 
   /**
    * Adds a turn that was undone because its input has to wait. It changes no state, but the reference run must repeat
    * it: it makes the rebuild of a list begin with the rows that it wanted to read.
    */
-  addPostponed(node: NodeHistory, turn: RecordedTurn): void {
-    if (this.#keepsTurns) node.turns.push({ ...turn, isPostponed: true });
+  addPostponed(node: NodeHistory, turn: TappedTurn): void {
+    if (this.#keepsTurns) node.turns.push({ ...turn, order: ++this.#lastOrder, node: node.name, isPostponed: true });
   }
 
   /**
@@ -113,8 +105,6 @@ export class TurnHistory {
   }
 
   inOrder(): RecordedTurn[] {
-    return Array.from(this.#nodes.values(), ({ turns }) => turns)
-      .flat()
-      .sort((a, b) => a.order - b.order);
+    return [...this.#nodes.values()].flatMap(({ turns }) => turns).sort((a, b) => a.order - b.order);
   }
 }

@@ -83,16 +83,7 @@ export function keepAfterPowerLoss(
         if (operation.kind !== "write" || way < 2) return way === 0;
         if (way === 2) return { firstBytes: choices.choose(operation.bytes.length + 1, "power loss") };
         const kept = new Map<number, boolean>();
-        return {
-          sectors: (sector) => {
-            let isKept = kept.get(sector);
-            if (isKept === undefined) {
-              isKept = choices.choose(2, "power loss") === 1;
-              kept.set(sector, isKept);
-            }
-            return isKept;
-          },
-        };
+        return { sectors: (sector) => kept.getOrInsertComputed(sector, () => choices.choose(2, "power loss") === 1) };
       };
   }
 }

@@ -52,6 +52,24 @@ class MemoryFile implements DiskFile {
   }
 }
 
+/** Says which operations a sync makes durable. */
+type Covers = (operation: UnsyncedOperation) => boolean;
+
+function isEntryOf(directory: string): Covers {
+  return (operation) => !isData(operation) && operation.directory === directory;
+}
+
+/** Returns the DiskError with which the work fails, or null. Other errors pass. */
+function errorOf(work: () => unknown): DiskError | null {
+  try {
+    work();
+    return null;
+  } catch (error) {
+    if (error instanceof DiskError) return error;
+    throw error;
+  }
+}
+
 export class MemoryDisk implements Disk {
   /** Called before every operation. `index` counts them from 0. */
   fault: ((operation: DiskOperation, path: string, index: number) => Fault) | null = null;
@@ -118,7 +136,7 @@ export class MemoryDisk implements Disk {
     this.#unsynced.forEach((operation, index) =>
       redo(operation, copy.inodeOf(operation.inode), keep(operation, index), copy.disk.#directories),
     );
-    for (const inode of copy.inodes) inode.durable = inode.cache.copy();
+    for (const inode of copy.inodes.values()) inode.durable = inode.cache.copy();
     for (const directory of copy.disk.#directories.values()) directory.durable = new Map(directory.cache);
     return copy.disk;
   }
@@ -179,27 +197,18 @@ export class MemoryDisk implements Disk {
   readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void {
     this.scheduleRead(() => {
       if (this.#dead) return;
-      let count: number;
-      try {
+      let count = 0;
+      const error = errorOf(() => {
         count = this.read(file, position, into);
-      } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
-        return callback(error, 0);
-      }
-      callback(null, count);
+      });
+      callback(error, count);
     });
   }
 
   write(file: DiskFile, position: number, bytes: Uint8Array, start: number, length: number): void {
     assert((file as MemoryFile).writable, "write to a file open for reading");
-    let code: string | null = null;
-    try {
-      this.#file("write", file);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      code = error.code;
-      length >>= 1;
-    }
+    let code = errorOf(() => this.#file("write", file))?.code ?? null;
+    if (code !== null) length >>= 1;
     const { inode } = file as MemoryFile;
     const growth = this.copiesOnWrite ? length : position + length - inode.cache.size;
     const room = growth > 0 && this.capacityBytes < Infinity ? this.capacityBytes - this.usedBytes : Infinity;
@@ -256,13 +265,7 @@ export class MemoryDisk implements Disk {
   }
 
   unlinkLater(path: string, callback: DiskCallback): void {
-    let error: DiskError | null = null;
-    try {
-      this.unlink(path);
-    } catch (thrown) {
-      if (!(thrown instanceof DiskError)) throw thrown;
-      error = thrown;
-    }
+    const error = errorOf(() => this.unlink(path));
     this.schedule(() => callback(error));
   }
 
@@ -295,16 +298,11 @@ export class MemoryDisk implements Disk {
   }
 
   syncDirectory(path: string, callback: DiskCallback): void {
-    this.#inBackground(
-      "sync-directory",
-      path,
-      (operation) => !isData(operation) && operation.directory === path,
-      callback,
-    );
+    this.#inBackground("sync-directory", path, isEntryOf(path), callback);
   }
 
   syncDirectoryNow(path: string): void {
-    this.#blocking("sync-directory", path, (operation) => !isData(operation) && operation.directory === path);
+    this.#blocking("sync-directory", path, isEntryOf(path));
   }
 
   /** This disk has no file descriptors that could run out. */
@@ -338,24 +336,9 @@ export class MemoryDisk implements Disk {
     if (fault !== null) throw new DiskError(fault, operation, path);
   }
 
-  /** A sync that fails still takes its time: the error is returned, and reported when the sync ends. */
-  #beginSync(operation: "sync" | "sync-directory", path: string): DiskError | null {
-    try {
-      this.#begin(operation, path);
-      return null;
-    } catch (thrown) {
-      if (!(thrown instanceof DiskError)) throw thrown;
-      return thrown;
-    }
-  }
-
-  #inBackground(
-    operation: "sync" | "sync-directory",
-    path: string,
-    covers: (operation: UnsyncedOperation) => boolean,
-    callback: DiskCallback,
-  ): void {
-    const error = this.#beginSync(operation, path);
+  /** A sync that fails still takes its time, and reports its error when it ends. */
+  #inBackground(operation: DiskOperation, path: string, covers: Covers, callback: DiskCallback): void {
+    const error = errorOf(() => this.#begin(operation, path));
     const covered = this.#unsynced.filter(covers);
     this.schedule(() => {
       if (this.#dead) return;
@@ -365,12 +348,8 @@ export class MemoryDisk implements Disk {
     });
   }
 
-  #blocking(
-    operation: "sync" | "sync-directory",
-    path: string,
-    covers: (operation: UnsyncedOperation) => boolean,
-  ): void {
-    const error = this.#beginSync(operation, path);
+  #blocking(operation: DiskOperation, path: string, covers: Covers): void {
+    const error = errorOf(() => this.#begin(operation, path));
     this.timeMs += this.syncTakesMs;
     this.onBlockingSync();
     this.#synced(this.#unsynced.filter(covers), error);
@@ -415,20 +394,13 @@ export class MemoryDisk implements Disk {
     disk.capacityBytes = this.capacityBytes;
     disk.copiesOnWrite = this.copiesOnWrite;
     const inodes = new Map<Inode, Inode>();
-    const inodeOf = (inode: Inode): Inode => {
-      let copied = inodes.get(inode);
-      if (copied === undefined) {
-        copied = copyInode(inode);
-        inodes.set(inode, copied);
-      }
-      return copied;
-    };
+    const inodeOf = (inode: Inode): Inode => inodes.getOrInsertComputed(inode, copyInode);
     for (const [path, directory] of this.#directories) {
       const cache = new Map([...entriesOf(directory)].map(([name, inode]) => [name, inodeOf(inode)]));
       disk.#directories.set(path, { cache, durable: new Map() });
     }
     for (const operation of this.#unsynced) inodeOf(operation.inode);
-    return { disk, inodeOf, inodes: { [Symbol.iterator]: () => inodes.values() } };
+    return { disk, inodeOf, inodes };
   }
 
   #file(operation: DiskOperation, file: DiskFile): MemoryFile {

@@ -174,12 +174,7 @@ export class SimulatedNetwork {
   link(from: string, to: string): Link {
     const links = this.#links.get(from);
     assert(links !== undefined && from !== to && this.#links.has(to), "a link joins two nodes of the world");
-    let link = links.get(to);
-    if (link === undefined) {
-      link = { ...perfectLink(from, to), ...this.#usual };
-      links.set(to, link);
-    }
-    return link;
+    return links.getOrInsertComputed(to, () => ({ ...perfectLink(from, to), ...this.#usual }));
   }
 
   *links(): Iterable<Link> {
@@ -356,10 +351,6 @@ export class SimulatedNetwork {
       this.#read(end, bytes.subarray(at, at + length));
       at += length;
     }
-  }
-
-  pause(end: End): void {
-    end.isPaused = true;
   }
 
   resume(end: End): void {

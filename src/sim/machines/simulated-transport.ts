@@ -59,7 +59,7 @@ export class SimulatedTransport implements Transport, Listener {
 
   pause(connection: number): void {
     const open = this.#connections.get(connection);
-    if (open !== undefined) this.#network.pause(open.end);
+    if (open !== undefined) open.end.isPaused = true;
   }
 
   resume(connection: number): void {
@@ -87,11 +87,8 @@ export class SimulatedTransport implements Transport, Listener {
   }
 
   accepted(end: End): void {
-    this.#opened(
-      end,
-      undefined,
-      end.other === end ? "key of a stranger" : this.#network.keyOf(end.other.listener.node),
-    );
+    const key = end.other === end ? "key of a stranger" : this.#network.keyOf(end.other.listener.node);
+    this.#opened(end, undefined, key);
   }
 
   #opened(end: End, peer: string | undefined, key: string): void {

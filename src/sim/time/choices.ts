@@ -21,21 +21,16 @@ export function seededChance(seed: number): (options: number) => number {
 }
 
 export class SeededChoices implements ChoiceSource {
-  readonly #seed: number;
+  readonly #newSequence: (what: string) => (options: number) => number;
   readonly #sequences = new Map<string, (options: number) => number>();
 
   constructor(seed: number) {
-    this.#seed = seed;
+    this.#newSequence = (what) => seededChance(hash53(Buffer.from(what, "latin1"), seed) | 0);
   }
 
   choose(options: number, what: string): number {
     if (options === 1) return 0;
-    let sequence = this.#sequences.get(what);
-    if (sequence === undefined) {
-      const name = Uint8Array.from(what, (unit) => unit.charCodeAt(0));
-      this.#sequences.set(what, (sequence = seededChance(hash53(name, this.#seed) | 0)));
-    }
-    return sequence(options);
+    return this.#sequences.getOrInsertComputed(what, this.#newSequence)(options);
   }
 }
 

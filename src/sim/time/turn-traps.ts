@@ -107,16 +107,8 @@ function replaceAll(): () => void {
     const native = (target as Replaceable)[name];
     if (native === undefined) return;
     const value = make(native as never);
-    try {
-      Object.defineProperty(target, name, {
-        value,
-        writable: true,
-        configurable: true,
-        enumerable: descriptor?.enumerable ?? false,
-      });
-    } catch {
-      return;
-    }
+    const enumerable = descriptor?.enumerable ?? false;
+    if (!Reflect.defineProperty(target, name, { value, writable: true, configurable: true, enumerable })) return;
     traps.push({ target, name, value });
     undo.push(() => {
       // A replacement that a test runner has installed since then stays in place.

@@ -31,12 +31,10 @@ export class ChosenOutcomes {
    */
   of(key: string, effect: string, position: YieldPosition | undefined, outcomesOf: OutcomesOfTry): Outcome<unknown> {
     if (position !== undefined) return copyOfOutcome(randomBatch(effect, position, outcomesOf, this.#choose));
-    let chosen = this.#byKey.get(key);
-    if (chosen === undefined) {
+    const chosen = this.#byKey.getOrInsertComputed(key, () => {
       const outcomes = outcomesOf({});
-      chosen = outcomes[this.#choose(outcomes.length)]!;
-      this.#byKey.set(key, chosen);
-    }
+      return outcomes[this.#choose(outcomes.length)]!;
+    });
     return copyOfOutcome(chosen);
   }
 }

@@ -38,20 +38,16 @@ export function listedHandler(handler: string, { kinds }: AppDefinition): string
 
 function methodsOf(type: ServiceClass): ReadonlySet<string> {
   const found = new Set(Object.keys(type.messages ?? {}));
-  const prototypes = [...prototypesOf(type)];
+  const prototypes = prototypesFrom(type.prototype);
   for (const { constructor } of prototypes)
     for (const [statement] of constructor.toString().matchAll(later))
       for (const [, method = ""] of statement.matchAll(passed)) if (isMethod(prototypes, method)) found.add(method);
   return found;
 }
 
-function* prototypesOf({ prototype }: ServiceClass): Iterable<object> {
-  for (
-    let type = prototype as object | null;
-    type !== null && type !== Service.prototype;
-    type = Object.getPrototypeOf(type) as object | null
-  )
-    yield type;
+function prototypesFrom(prototype: object | null): object[] {
+  if (prototype === null || prototype === Service.prototype) return [];
+  return [prototype, ...prototypesFrom(Object.getPrototypeOf(prototype))];
 }
 
 /** Needs no instance, because a kind may have no key yet, and calls no getter. */

@@ -76,40 +76,25 @@ export class ModelRun {
   #numberOf(state: unknown): number {
     const bytes = bytesOf([state], "the state of a sequential model");
     const key = Buffer.from(bytes).toString("latin1");
-    let number = this.#numbers.get(key);
-    if (number === undefined) {
-      number = this.#states.length;
-      this.#states.push(bytes);
-      this.#numbers.set(key, number);
-    }
-    return number;
+    return this.#numbers.getOrInsertComputed(key, () => this.#states.push(bytes) - 1);
   }
 
   #run(state: number, call: ModelCall): { readonly to: number; readonly outcome: Outcome<unknown> } {
-    let known = this.#known.get(call);
-    if (known === undefined) {
-      known = new Map();
-      this.#known.set(call, known);
-    }
-    let result = known.get(state);
-    if (result === undefined) {
+    const known = this.#known.getOrInsertComputed(call, () => new Map());
+    return known.getOrInsertComputed(state, () => {
       const [copy] = valuesOf(this.#states[state]!);
       const own = this.#hasAllPartitions ? this.#stateOfPartition(copy as Map<string, unknown>, call) : copy;
       try {
         const value = this.#model.calls[call.method]!(own, ...call.args);
-        result = { to: this.#numberOf(copy), outcome: { ok: true, value } };
+        return { to: this.#numberOf(copy), outcome: { ok: true, value } };
       } catch (error) {
-        result = { to: state, outcome: { ok: false, error: error as Error & Outcome<never>["error"] } };
+        return { to: state, outcome: { ok: false, error: error as Error & Outcome<never>["error"] } };
       }
-      known.set(state, result);
-    }
-    return result;
+    });
   }
 
   #stateOfPartition(partitions: Map<string, unknown>, call: ModelCall): unknown {
-    const partition = partitionOfCall(this.#model, call);
-    if (!partitions.has(partition)) partitions.set(partition, this.#model.start());
-    return partitions.get(partition);
+    return partitions.getOrInsertComputed(partitionOfCall(this.#model, call), () => this.#model.start());
   }
 
   /** The next explanation, if the call `id` gets this answer without another call taking effect before it. */
@@ -227,16 +212,10 @@ export class CallHistory {
 
 /** Why no order of these calls explains their answers; undefined if one does. */
 export function unexplained(calls: readonly TimedCall[], model: SequentialModel): string | undefined {
-  const partitions = new Map<string, TimedCall[]>();
-  for (const call of calls) {
-    if (!Object.hasOwn(model.calls, call.method) || (call.outcome !== undefined && hasDoneNothing(call.outcome)))
-      continue;
-    const partition = partitionOfCall(model, call);
-    const known = partitions.get(partition);
-    if (known === undefined) partitions.set(partition, [call]);
-    else known.push(call);
-  }
-  for (const partition of partitions.values()) {
+  const relevant = calls.filter(
+    ({ method, outcome }) => Object.hasOwn(model.calls, method) && !(outcome && hasDoneNothing(outcome)),
+  );
+  for (const partition of Map.groupBy(relevant, (call) => partitionOfCall(model, call)).values()) {
     const what = unexplainedPartition(partition, new ModelRun(model));
     if (what !== undefined) return what;
   }

@@ -106,8 +106,7 @@ export class SleeperMirror {
     const shifts = this.#state.sleep!.shifts.length;
     if (shifts !== this.#shifts) this.#made = new WeakMap();
     this.#shifts = shifts;
-    if (!this.#made.has(bytes)) this.#made.set(bytes, this.#make(name, bytes));
-    return this.#made.get(bytes);
+    return this.#made.getOrInsertComputed(bytes, () => this.#make(name, bytes));
   }
 
   /** The same bytes for as long as the entry stays, so that its objects are made once. */
