@@ -10,7 +10,7 @@ import type { CheckOptions, CheckResult } from "./check.ts";
 import { explore } from "./explore.ts";
 import { stateDifference } from "./node/state-difference.ts";
 import { SearchWatch, type WatchOptions } from "./search/search-watch.ts";
-import { walkActions, walkChoosing } from "./search/trace-walk.ts";
+import { walkActions, walkChoosing, actionsOn } from "./search/trace-walk.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import { AppModel } from "./world/app-model.ts";
 import { adviceFor, formatOrder, ordersOf } from "./deploy/advice.ts";
@@ -90,7 +90,7 @@ function differingValues(world: WorldDefinition, { trace, refined }: PropertyVio
     );
     const end = steps.at(-1)?.state;
     if (end === undefined || model.deployments!.stage(end) !== "new" || model.failureIn(end) !== undefined) return [];
-    const taken = steps.slice(1).map(({ action }, at) => [...model.actions(steps[at]!.state)][action]!);
+    const taken = actionsOn(model, steps);
     const left = taken.toSorted((a, b) => Number(b.event?.kind === "start") - Number(a.event?.kind === "start"));
     const goesOn = model.isQuiet(end) && !model.hasPeriodic(end);
     const other = walkChoosing(model, steps[0]!.action, taken.length + maxFurtherSteps, (possible) => {

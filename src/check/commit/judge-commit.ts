@@ -62,11 +62,7 @@ export async function judgeCommit(
     search = new CommitSearch(apps, deployment, realCalls);
     watchResumedFrames(search.passed.note);
     const steps = search.steps(maxStates / 100);
-    const step = (): Finding | "complete" | "stopped" | undefined => {
-      const { done, value: finding } = steps.next();
-      return done ? "complete" : (finding ?? (search!.work >= maxStates ? "stopped" : undefined));
-    };
-    return search.result(await new SearchWatch(options).run(step, () => {}));
+    return search.result(await new SearchWatch(options).firstFinding(steps, () => search!.work >= maxStates));
   } finally {
     watchResumedFrames(undefined);
     search?.bench.model.release();

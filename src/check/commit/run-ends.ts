@@ -28,8 +28,8 @@ import {
   labelOfTurn,
   type Runner,
   type RunStep,
-  without,
 } from "./runs-with-starts.ts";
+import { without } from "../node/state-difference.ts";
 
 /** For each *column*, such as `shop/orders/a.lines[].cents`, its values as texts. */
 type End = Map<string, string[]>;

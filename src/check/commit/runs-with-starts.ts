@@ -218,10 +218,3 @@ function* waitsIn(node: string, state: NodeState): Iterable<Wait> {
     yield { name: `deferred ${method}`, service: `${node}/${service}` };
   for (const { name } of state.effects.values()) yield { name: `effect ${name}`, service: undefined };
 }
-
-/** The difference of two multisets. */
-export function without<T>(items: readonly T[], others: readonly T[] = []): T[] {
-  const rest = [...items];
-  for (const item of others) if (rest.includes(item)) rest.splice(rest.indexOf(item), 1);
-  return rest;
-}

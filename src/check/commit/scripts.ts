@@ -19,7 +19,8 @@ import { callKey } from "../generate/workbench.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import type { ChangedCode } from "./changed-code.ts";
 import type { RealCall } from "./real-calls.ts";
-import { callStepsOf, type DeployedRun, isUpkeepTurn, type Runner, type RunStep, without } from "./runs-with-starts.ts";
+import { callStepsOf, type DeployedRun, isUpkeepTurn, type Runner, type RunStep } from "./runs-with-starts.ts";
+import { without } from "../node/state-difference.ts";
 
 export interface Script {
   readonly steps: readonly RunStep[];

@@ -73,9 +73,7 @@ export class PairSearch {
   }
 
   #record({ operation, call, isRefused }: Trial): void {
-    const calls = this.#calls.get(operation.name) ?? new Map<string, ClientCall>();
-    calls.set(callKey(call), call);
-    this.#calls.set(operation.name, calls);
+    this.#calls.getOrInsert(operation.name, new Map()).set(callKey(call), call);
     if (!isRefused) this.#succeeded.add(operation);
   }
 
@@ -116,10 +114,7 @@ export class PairSearch {
     // Most races need a call of several turns, and two calls that change something. Other pairs get only one seed state.
     const isPromising =
       trials.some(({ isLong }) => isLong) && trials.every(({ isLong, after }) => isLong || after !== undefined);
-    if (!isPromising) {
-      const count = this.#countPair(pairClass);
-      if (count > 1) return undefined;
-    }
+    if (!isPromising && this.#countPair(pairClass) > 1) return undefined;
     const calls = trials.map(({ call }) => call);
     const start = calls.reduce((state, call, client) => bench.withCall(state, client, call), seed.state);
     const serial = runsFrom(bench, start, "one at a time");

@@ -12,6 +12,7 @@ import { allServices } from "../../turn/state/service-table.ts";
 import type { SeenValue } from "./values.ts";
 import type { Workbench } from "./workbench.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { compareTexts } from "../../base/first-items.ts";
 
 /** The sorted values of each column. */
 export type Facts = ReadonlyMap<string, readonly unknown[]>;
@@ -38,9 +39,7 @@ export function formatFact(value: unknown): string {
 export function factsOf(roots: Iterable<readonly [name: string, value: unknown]>): Map<string, unknown[]> {
   const facts = new Map<string, unknown[]>();
   const add = (column: string, value: unknown): void => {
-    const values = facts.get(column);
-    if (values === undefined) facts.set(column, [value]);
-    else values.push(value);
+    facts.getOrInsert(column, []).push(value);
   };
   // The ancestors of the current value are skipped, which ends cycles. So are the other roots, because a service that
   // another one refers to has its own columns.
@@ -96,10 +95,7 @@ function leafOf(value: object): unknown {
 
 function compareFacts(a: unknown, b: unknown): number {
   if (typeof a === "number" && typeof b === "number") return a - b;
-  const one = formatFact(a);
-  const other = formatFact(b);
-  if (one === other) return 0;
-  return one < other ? -1 : 1;
+  return compareTexts(formatFact(a), formatFact(b));
 }
 
 export function isSameColumn(one: readonly unknown[] = [], other: readonly unknown[] = []): boolean {
@@ -133,16 +129,13 @@ export class StateFacts {
 
   of(state: Int32Array): Facts {
     const key = state.subarray(0, this.#bench.model.nodes.length).join();
-    let facts = this.#ofWorlds.get(key);
-    if (facts !== undefined) return facts;
-    facts = new Map(
-      this.#bench.nodeStates(state).flatMap(({ name, number, app, state: node }) => {
-        const known = this.#ofNodes.get(`${name} ${number}`) ?? factsOf(rootsOf(name, node, app));
-        this.#ofNodes.set(`${name} ${number}`, known);
-        return [...known];
-      }),
-    );
-    this.#ofWorlds.set(key, facts);
-    return facts;
+    return this.#ofWorlds.getOrInsertComputed(key, () => {
+      const ofNodes = this.#bench
+        .nodeStates(state)
+        .map(({ name, number, app, state: node }) =>
+          this.#ofNodes.getOrInsertComputed(`${name} ${number}`, () => factsOf(rootsOf(name, node, app))),
+        );
+      return new Map(ofNodes.flatMap((facts) => [...facts]));
+    });
   }
 }

@@ -117,14 +117,8 @@ async function runPass(
   reportsSingleFailure: boolean,
 ): Promise<PassResult> {
   const { model } = pass.bench;
-  const steps = pass.steps();
-  const step = (): PassResult["end"] | undefined => {
-    const { done, value: finding } = steps.next();
-    if (done) return "complete";
-    return finding ?? (isOverLimit() ? "stopped" : undefined);
-  };
   try {
-    const end = await watch.run(step, () => {});
+    const end = await watch.firstFinding(pass.steps(), isOverLimit);
     const stoppedIn = model.endTurns();
     const singleFailure = reportsSingleFailure && stoppedIn === undefined ? pass.failureOfSingleCall() : undefined;
     return { end, stoppedIn, singleFailure };

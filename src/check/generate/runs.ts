@@ -39,44 +39,15 @@ interface SearchNode extends Reached {
   readonly olderTimers: readonly string[];
 }
 
-/**
- * Follows runs breadth-first. `next` looks at a run, and returns those that go on from it by one move. Runs with the same
- * state and key are followed only once. Returns false if `visited` would grow beyond `max`.
- */
-function followRuns<Run extends Reached>(
-  first: readonly Run[],
-  { visited, max, keyOf }: { readonly visited: Set<string>; readonly max: number; keyOf(run: Run): string },
-  next: (at: Run) => readonly Run[],
-): boolean {
-  const queue: Run[] = [];
-  const add = (run: Run): boolean => {
-    const key = `${run.state.join()} ${keyOf(run)}`;
-    if (visited.has(key)) return true;
-    visited.add(key);
-    queue.push(run);
-    return visited.size <= max;
-  };
-  if (!first.every(add)) return false;
-  for (const at of queue) if (!next(at).every(add)) return false;
-  return true;
-}
-
-function afterMove({ path, effects }: Reached, move: Move): Reached {
-  return {
-    state: move.to,
-    path: [...path, move],
-    effects: move.effects.length === 0 ? effects : [...effects, ...move.effects],
-  };
-}
-
 export function runsFrom(bench: Workbench, start: Int32Array, order: "overlapping" | "one at a time"): Runs {
   const runs: Omit<Runs, "isCut"> = { settled: [], stuck: [], failed: [] };
   const isSerial = order !== "overlapping";
   const maxTimers = isSerial ? maxTimersPerSerialRun : maxTimersPerRun;
   const first: SearchNode = { state: start, path: [], effects: [], firedTimers: 0, olderTimers: [] };
-  const keyOf = ({ firedTimers, olderTimers, effects }: SearchNode): string =>
-    `${firedTimers} ${olderTimers} ${effects.map(({ name }) => name).sort()}`;
-  const isWhole = followRuns([first], { visited: new Set(), max: maxStates + 1, keyOf }, (at) => {
+  const keyOf = ({ state, firedTimers, olderTimers, effects }: SearchNode): string =>
+    `${state.join()} ${firedTimers} ${olderTimers} ${effects.map(({ name }) => name).sort()}`;
+  /** Looks at a run, and returns those that go on from it by one move. */
+  const next = (at: SearchNode): SearchNode[] => {
     if (bench.model.failureIn(at.state) !== undefined) {
       runs.failed.push(at);
       return [];
@@ -93,12 +64,20 @@ export function runsFrom(bench: Workbench, start: Int32Array, order: "overlappin
     return moves
       .filter(({ kind }) => kind !== "timer" || mayFire)
       .map((move) => ({
-        ...afterMove(at, move),
+        state: move.to,
+        path: [...at.path, move],
+        effects: [...at.effects, ...move.effects],
         firedTimers: at.firedTimers + Number(move.kind === "timer"),
         olderTimers,
       }));
-  });
-  return { ...runs, isCut: !isWhole };
+  };
+  // Runs with the same key are followed only once. The loop also visits the runs that it adds.
+  const found = new Map([[keyOf(first), first]]);
+  for (const run of found.values().flatMap(next)) {
+    found.getOrInsert(keyOf(run), run);
+    if (found.size > maxStates + 1) return { ...runs, isCut: true };
+  }
+  return { ...runs, isCut: false };
 }
 
 export function isWorkInProgress({ kind }: Move): boolean {

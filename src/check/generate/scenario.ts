@@ -9,8 +9,7 @@ import { withTraps } from "../../sim/time/turn-traps.ts";
 import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
 import { always, type AnyProperty, type ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { Deployment, GivenApp } from "../deploy/deployment.ts";
-import { walkActions } from "../search/trace-walk.ts";
-import { Successors } from "../tables/model.ts";
+import { walkChoosing } from "../search/trace-walk.ts";
 import type { Counterexample, TraceFile } from "../trace/counterexample.ts";
 import { traceOf } from "../trace/trace.ts";
 import { AppModel } from "../world/app-model.ts";
@@ -80,21 +79,13 @@ export function counterexampleOf(
     const definition = worldOfScenario(apps, operations, scenario, deployment);
     const refined = refinementsOf(definition);
     const model = new AppModel(definition, { refined });
-    const successors = new Successors(model.width);
-    const actions = [0];
-    let state = model.initial()[0]!;
-    for (const move of path) {
-      const possible = [...model.actions(state)];
-      const action = describeActions(model, state, possible).findIndex(
-        (each, at) => each?.id === move.id && possible[at]!.effect.drawn === move.drawn,
-      );
-      assert(action >= 0, "a scenario has the turns of the workbench");
-      successors.begin(state, 0, 0);
-      model.expand(state, successors);
-      state = successors.row(action);
-      actions.push(action);
-    }
-    const steps = traceOf(model, walkActions(model, actions));
+    const taken = walkChoosing(model, 0, path.length, (possible, step, state) =>
+      describeActions(model, state, possible).findIndex(
+        (each, at) => each?.id === path[step]!.id && possible[at]!.effect.drawn === path[step]!.drawn,
+      ),
+    );
+    assert(taken.length > path.length, "a scenario has the turns of the workbench");
+    const steps = traceOf(model, taken);
     model.release();
     return {
       nodes: [...definition.nodes.keys()],

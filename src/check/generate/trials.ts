@@ -72,23 +72,20 @@ export class Trials {
 
   /** The calls of one operation that are worth making in a seed state. */
   of(operation: ModelOperation, seed: SeedState): readonly Trial[] {
-    const key = `${operation.name} ${seed.state.join()}`;
-    const cached = this.#cache.get(key);
-    if (cached !== undefined) return cached;
+    return this.#cache.getOrInsertComputed(`${operation.name} ${seed.state.join()}`, () =>
+      this.#choose(operation, seed),
+    );
+  }
 
-    const byBehaviour = new Map<string, Trial[]>();
-    for (const call of this.candidates(operation, seed)) {
-      const trial = this.run(operation, call, seed);
-      if (trial !== undefined) byBehaviour.set(trial.behaviour, [...(byBehaviour.get(trial.behaviour) ?? []), trial]);
-    }
-    const kept = [...byBehaviour.values()].flatMap(representativesOf);
+  #choose(operation: ModelOperation, seed: SeedState): Trial[] {
+    const trials = this.candidates(operation, seed).flatMap((call) => this.run(operation, call, seed) ?? []);
+    const kept = [...Map.groupBy(trials, ({ behaviour }) => behaviour).values()].flatMap(representativesOf);
     // A deadlock needs opposite calls, such as a transfer from ann to ben and one from ben to ann.
     for (const { call } of kept.filter(({ isLong, after }) => isLong && after !== undefined)) {
       const mirror = mirrorOf(operation, call);
       const trial = mirror === undefined ? undefined : this.run(operation, mirror, seed);
       if (trial !== undefined && !trial.isRefused) kept.push(trial);
     }
-    this.#cache.set(key, kept);
     return kept;
   }
 

@@ -158,19 +158,12 @@ export class Workbench {
   }
 
   #readyState(call: ClientCall): number {
-    const known = this.#readyByCall.get(call);
-    if (known !== undefined) return known;
-    const key = callKey(call);
-    let ready = this.#readyByKey.get(key);
-    if (ready === undefined) {
-      const { states } = this.model.clients;
-      const index = this.#world.calls.length;
-      this.#world.calls.push(call);
-      ready = states.answer(states.call(states.first), states.outcomeNumber({ ok: true, value: index }));
-      this.#readyByKey.set(key, ready);
-    }
-    this.#readyByCall.set(call, ready);
-    return ready;
+    const { states } = this.model.clients;
+    const make = (): number => {
+      const index = this.#world.calls.push(call) - 1;
+      return states.answer(states.call(states.first), states.outcomeNumber({ ok: true, value: index }));
+    };
+    return this.#readyByCall.getOrInsertComputed(call, () => this.#readyByKey.getOrInsertComputed(callKey(call), make));
   }
 
   waitingClients(state: Int32Array): number[] {

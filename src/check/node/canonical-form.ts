@@ -21,13 +21,9 @@ import { idOf, shapeIn } from "../../heap/objects/mark.ts";
 import { isFixed } from "../../heap/objects/shapes.ts";
 import { tablesByKeyName } from "../../sim/world/keys-of-kinds.ts";
 
-export interface CanonicalForm {
-  /** The text has one line for each object, so that two forms can be compared line by line. */
-  readonly text: string;
-}
-
 /** The form of one object of a state. The text has a placeholder for each child of the object. */
-export interface ObjectForm extends CanonicalForm {
+export interface ObjectForm {
+  readonly text: string;
   /** The keys of a Map, Set or plain object in the program's order, if that differs from the sorted order. */
   readonly order: string;
   readonly children: readonly object[];
@@ -39,13 +35,12 @@ export interface ObjectForm extends CanonicalForm {
  */
 export type Rename = (text: string) => string;
 
-export interface FormOptions {
-  readonly rename?: Rename;
-}
-
-/** Writes the canonical form of a state, without its volatile fields. */
-export function canonicalForm(root: object, { rename }: FormOptions = {}): CanonicalForm {
-  return { text: new ObjectForms(root, rename).all() };
+/**
+ * Writes the canonical form of a state, without its volatile fields. The text has one line for each object, so that two
+ * forms can be compared line by line.
+ */
+export function canonicalForm(root: object, rename?: Rename): string {
+  return new ObjectForms(root, rename).all();
 }
 
 export class ObjectForms {
@@ -137,13 +132,7 @@ export class ObjectForms {
       this.#queue.push(value);
       return "@";
     }
-    let number = this.#numbers.get(value);
-    if (number === undefined) {
-      number = this.#queue.length;
-      this.#queue.push(value);
-      this.#numbers.set(value, number);
-    }
-    return `@${number}`;
+    return `@${this.#numbers.getOrInsertComputed(value, () => this.#queue.push(value) - 1)}`;
   }
 
   #describe(given: object): string {

@@ -88,17 +88,12 @@ export class Chance {
 
   /** Describes what the turn has drawn. The text is empty if it has drawn nothing. */
   get words(): string {
-    let words = "";
-    for (let at = 0; at < this.#asked; at++) {
-      const { chosen, options, numbers } = this.#drawn[at]!;
+    const words = this.#drawn.slice(0, this.#asked).map(({ chosen, options, numbers }) => {
       const number = numbers?.[chosen];
-      const what =
-        number === undefined
-          ? `choice ${chosen + 1} of ${options}`
-          : `random ${number === almostOne ? "0.999…" : Number(number.toFixed(3))}`;
-      words += at === 0 ? what : `, ${what}`;
-    }
-    return words;
+      if (number === undefined) return `choice ${chosen + 1} of ${options}`;
+      return `random ${number === almostOne ? "0.999…" : Number(number.toFixed(3))}`;
+    });
+    return words.join(", ");
   }
 
   /** Advances to the next combination. Returns false when all have been tried. */
@@ -128,8 +123,7 @@ const byLocation = new WeakMap<SourceLocation, readonly number[] | undefined>();
  * not known.
  */
 function coveringNumbers(location: SourceLocation): readonly number[] | undefined {
-  if (!byLocation.has(location)) byLocation.set(location, numbersFor(sourceOf(location)[location.line - 1] ?? ""));
-  return byLocation.get(location);
+  return byLocation.getOrInsertComputed(location, () => numbersFor(sourceOf(location)[location.line - 1] ?? ""));
 }
 
 function numbersFor(line: string): readonly number[] | undefined {

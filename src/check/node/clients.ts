@@ -7,6 +7,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import { PayloadTable } from "./messages.ts";
+import { Interned } from "../tables/interned.ts";
 
 interface ClientState {
   readonly made: number;
@@ -16,8 +17,8 @@ interface ClientState {
 }
 
 export class ClientStates {
-  readonly #states: ClientState[] = [];
-  readonly #numbers = new Map<string, number>();
+  readonly #interned = new Interned<ClientState>();
+  readonly #states = this.#interned.all;
   readonly #outcomes: Outcome<unknown>[] = [];
   readonly #payloads = new PayloadTable();
   readonly #called = new PairTable();
@@ -88,16 +89,7 @@ export class ClientStates {
   }
 
   #numberOf(state: ClientState): number {
-    const key = keyOf(state);
-    const known = this.#numbers.get(key);
-    if (known !== undefined) return known;
-    const number = this.#states.length;
-    this.#states.push(state);
-    this.#numbers.set(key, number);
-    return number;
+    const { made, answers, isOld } = state;
+    return this.#interned.numberOf(state, `${made} ${answers.join(" ")}${isOld === true ? " old" : ""}`);
   }
-}
-
-function keyOf({ made, answers, isOld }: ClientState): string {
-  return `${made} ${answers.join(" ")}${isOld === true ? " old" : ""}`;
 }

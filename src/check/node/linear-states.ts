@@ -19,6 +19,7 @@ import {
 } from "../../sim/world/linearizability.ts";
 import { formatOutcome } from "../../sim/world/format-values.ts";
 import type { ClientCall, LinearizableProperty } from "../../sim/world/world-definition.ts";
+import { Interned } from "../tables/interned.ts";
 
 interface LinearState {
   readonly explanations: readonly Explanation[];
@@ -34,8 +35,7 @@ export class LinearStates {
   readonly #run: ModelRun;
   /** `ModelRun` memoizes by the identity of a call. */
   readonly #keyedCalls = new WeakMap<ClientCall, ModelCall>();
-  readonly #states: LinearState[] = [];
-  readonly #numbers = new Map<string, number>();
+  readonly #states = new Interned<LinearState>();
   /** The state of the property before the first answer. */
   readonly first: number;
 
@@ -54,12 +54,11 @@ export class LinearStates {
     const { service = call.service, calls } = this.#model;
     if (!Object.hasOwn(calls, call.method)) return undefined;
     if (service !== kind) return service === call.service ? call : undefined;
-    if (!this.#keyedCalls.has(call)) this.#keyedCalls.set(call, { ...call, key: call.service });
-    return this.#keyedCalls.get(call);
+    return this.#keyedCalls.getOrInsertComputed(call, () => ({ ...call, key: call.service }));
   }
 
   violation(state: number): string | undefined {
-    return this.#states[state]!.what;
+    return this.#states.all[state]!.what;
   }
 
   /** Returns the state after the waiting call `id` has been answered. */
@@ -70,7 +69,7 @@ export class LinearStates {
     client: string,
     answer: Outcome<unknown>,
   ): number {
-    const { explanations, lost } = this.#states[state]!;
+    const { explanations, lost } = this.#states.all[state]!;
     if (hasDoneNothing(answer)) return state;
     const call = waiting.get(id)!;
     if (!isCertain(answer)) return this.#numberOf({ explanations, lost: new Map(lost).set(id, call) });
@@ -97,12 +96,6 @@ export class LinearStates {
   #numberOf(state: LinearState): number {
     const { explanations, lost, what = "" } = state;
     const key = `${explanations.map(explanationKey).sort().join("; ")} | ${[...lost.keys()].join(" ")} ${what}`;
-    let number = this.#numbers.get(key);
-    if (number === undefined) {
-      number = this.#states.length;
-      this.#states.push(state);
-      this.#numbers.set(key, number);
-    }
-    return number;
+    return this.#states.numberOf(state, key);
   }
 }

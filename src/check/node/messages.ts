@@ -5,25 +5,18 @@
  */
 import { assert } from "../../base/assert.ts";
 import { PairTable } from "../tables/pair-table.ts";
+import { Interned } from "../tables/interned.ts";
 
 /** Interns payloads, so that equal payloads have the same number. */
 export class PayloadTable {
-  readonly #payloads: Uint8Array[] = [];
-  readonly #numbers = new Map<string, number>();
+  readonly #payloads = new Interned<Uint8Array>();
 
   numberOf(payload: Uint8Array): number {
-    const key = bytesKey(payload);
-    let number = this.#numbers.get(key);
-    if (number === undefined) {
-      number = this.#payloads.length;
-      this.#payloads.push(payload);
-      this.#numbers.set(key, number);
-    }
-    return number;
+    return this.#payloads.numberOf(payload, bytesKey(payload));
   }
 
   payloadOf(number: number): Uint8Array {
-    return this.#payloads[number]!;
+    return this.#payloads.all[number]!;
   }
 }
 
@@ -70,7 +63,5 @@ export class MessageTable extends PayloadTable {
 
 /** Converts bytes to a string with one character for each byte, so that they can be the key of a Map. */
 export function bytesKey(bytes: Uint8Array): string {
-  let key = "";
-  for (let at = 0; at < bytes.length; at += 4096) key += String.fromCharCode(...bytes.subarray(at, at + 4096));
-  return key;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }

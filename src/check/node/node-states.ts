@@ -8,6 +8,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { DeployedNode } from "./deployed-node.ts";
 import type { LoadedNode } from "./loaded-node.ts";
 import type { NodeMoment, NodePorts } from "./node-moment.ts";
+import { Interned } from "../tables/interned.ts";
 
 export class NodeStates {
   readonly ports: NodePorts;
@@ -18,33 +19,26 @@ export class NodeStates {
   reordered = -1;
   /** For a node that is deployed: the live objects of the old release, and those of the new one. */
   releases: readonly DeployedNode[] = [];
-  readonly #numbers = new Map<string, number>();
-  readonly #moments: NodeMoment[] = [];
+  readonly #moments = new Interned<NodeMoment>();
 
   constructor(ports: NodePorts) {
     this.ports = ports;
   }
 
   get count(): number {
-    return this.#moments.length;
+    return this.#moments.all.length;
   }
 
   add(moment: NodeMoment): number {
     const { key, images } = moment;
-    const known = this.#numbers.get(key);
-    if (known === undefined) {
-      this.reordered = -1;
-      this.#numbers.set(key, this.#moments.length);
-      this.#moments.push(moment);
-      return this.#moments.length - 1;
-    }
-    const first = this.#moments[known]!.images;
+    const state = this.#moments.numberOf(moment, key);
+    const first = this.moment(state).images;
     this.reordered = images.findIndex(({ order }, at) => order !== first[at]!.order);
-    return known;
+    return state;
   }
 
   moment(state: number): NodeMoment {
-    return this.#moments[state]!;
+    return this.#moments.all[state]!;
   }
 
   /**
@@ -52,7 +46,7 @@ export class NodeStates {
    * runs.
    */
   view(state: number): LoadedNode {
-    const moment = this.#moments[state]!;
+    const moment = this.moment(state);
     moment.node.show(moment);
     return moment.node;
   }

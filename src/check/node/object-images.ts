@@ -161,12 +161,7 @@ export class ObjectImages {
   }
 
   #cellOf(object: object): Cell {
-    let cell = this.#cells.get(object);
-    if (cell === undefined) {
-      cell = new Cell(object);
-      this.#cells.set(object, cell);
-    }
-    return cell;
+    return this.#cells.getOrInsertComputed(object, () => new Cell(object));
   }
 
   #imageOf(cell: Cell): Image {
@@ -184,12 +179,7 @@ export class ObjectImages {
       object,
       kept.map(({ name, access }) => [name, access!.get(object)]),
     );
-    const whole = this.#keepsOrder ? text + order : text;
-    let form = this.#numbers.get(whole);
-    if (form === undefined) {
-      form = this.#numbers.size;
-      this.#numbers.set(whole, form);
-    }
+    const form = this.#numbers.getOrInsert(this.#keepsOrder ? text + order : text, this.#numbers.size);
     const image: Image = {
       cell,
       id,
@@ -313,13 +303,7 @@ const plainMap: Way = {
 };
 
 const plainSet: Way = {
-  read(object) {
-    const content: unknown[] = [];
-    Set.prototype.forEach.call(object, (value) => {
-      content.push(value);
-    });
-    return content;
-  },
+  read: (object) => [...Set.prototype.values.call(object)],
   write: (object, { content }) => writeSet(object, content, 0),
 };
 

@@ -43,8 +43,7 @@ export class ProgramObjects implements ImageWatch {
   constructor(heap: Heap, node: string, model: object) {
     this.#heap = heap;
     this.#node = node;
-    if (!constantsOf.has(model)) constantsOf.set(model, new Map());
-    this.#constants = constantsOf.get(model)!;
+    this.#constants = constantsOf.getOrInsert(model, new Map());
   }
 
   made(image: Image): void {

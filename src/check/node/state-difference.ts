@@ -76,7 +76,9 @@ export function stateDifference(before: NodeState, after: NodeState, isStart = f
   const servicesOf = ({ services, keyed }: NodeState): object => new Map([...services, ...(keyed ?? [])]);
   const [root] = compareGraphs("", servicesOf(before), servicesOf(after), isStart ? acrossReleases : rules);
   for (const child of root!.children) print(formatName((child.after ?? child.before)!.step.key as string), child);
-  compareLists(pendingWorkOf(before), pendingWorkOf(after), lines);
+  const [earlier, later] = [pendingWorkOf(before), pendingWorkOf(after)];
+  for (const work of without(later, earlier)) lines.push(`+ ${work}`);
+  for (const work of without(earlier, later)) lines.push(`- ${work}`);
   return lines.length <= maxLines ? lines : [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`];
 }
 
@@ -137,12 +139,9 @@ export function pendingWorkOf(state: NodeState): string[] {
   return lines;
 }
 
-function compareLists(before: readonly string[], after: readonly string[], lines: string[]): void {
-  const left = [...before];
-  for (const line of after) {
-    const at = left.indexOf(line);
-    if (at >= 0) left.splice(at, 1);
-    else lines.push(`+ ${line}`);
-  }
-  for (const line of left) lines.push(`- ${line}`);
+/** The difference of two multisets. */
+export function without<T>(items: readonly T[], others: readonly T[] = []): T[] {
+  const rest = [...items];
+  for (const item of others) if (rest.includes(item)) rest.splice(rest.indexOf(item), 1);
+  return rest;
 }

@@ -103,12 +103,7 @@ export class TimerOrders {
     let key = `${fired}`;
     for (const { from, min, max, delay, rank, owner } of changes)
       key += from < 0 ? ` ${delay} ${min} ${max} ${rank} ${owner},` : ` ${from} ${rank} ${owner},`;
-    let after = before.next.get(key);
-    if (after === undefined) {
-      after = this.#after(before, fired, changes);
-      before.next.set(key, after);
-    }
-    return after;
+    return before.next.getOrInsertComputed(key, () => this.#after(before, fired, changes));
   }
 
   #after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
@@ -185,12 +180,7 @@ export class TimerOrders {
 
   #intern(timers: readonly ZoneTimer[], bounds: readonly number[]): TimerOrder {
     const key = `${timers.map(({ rank, owner, span, period, start }) => `${rank} ${owner} ${span} ${period} ${start}`).join()} ${bounds.join()}`;
-    let order = this.#all.get(key);
-    if (order === undefined) {
-      order = new TimerOrder(this.#all.size, timers, bounds);
-      this.#all.set(key, order);
-    }
-    return order;
+    return this.#all.getOrInsertComputed(key, () => new TimerOrder(this.#all.size, timers, bounds));
   }
 }
 
@@ -249,12 +239,10 @@ function periodsOf({ periodMs, timetable }: TimerState, now: number): readonly [
   const { cron, months } = timetable ?? {};
   if (months !== undefined) return [28 * 86_400_000 * months, 31 * 86_400_000 * months];
   if (cron === undefined) return [Math.ceil(periodMs), Math.ceil(periodMs)];
-  let periods = periodsOfSchedules.get(cron);
-  if (periods !== undefined) return periods;
-  const times = [nextTime({ cron }, now)];
-  while (times.length < samples) times.push(nextTime({ cron }, times.at(-1)!));
-  const all = times.slice(1).map((time, at) => time - times[at]!);
-  periods = [Math.min(...all), Math.max(...all)];
-  periodsOfSchedules.set(cron, periods);
-  return periods;
+  return periodsOfSchedules.getOrInsertComputed(cron, () => {
+    const times = [nextTime({ cron }, now)];
+    while (times.length < samples) times.push(nextTime({ cron }, times.at(-1)!));
+    const all = times.slice(1).map((time, at) => time - times[at]!);
+    return [Math.min(...all), Math.max(...all)];
+  });
 }

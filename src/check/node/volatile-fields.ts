@@ -26,21 +26,19 @@ export interface KeptVolatile {
 const fieldsOfClass = new Map<ClassRecord, readonly KeptVolatile[]>();
 
 export function volatileFieldsOf(record: ClassRecord): readonly KeptVolatile[] {
-  let fields = fieldsOfClass.get(record);
-  if (fields !== undefined) return fields;
-  fields = record.chain.flatMap(({ info }) =>
-    Object.entries(info?.volatiles ?? {}).map(([name, make]): KeptVolatile => {
-      if (name.startsWith("#"))
-        return { name, access: info!.volatilePrivates?.[name], make: (object) => make.call(object) };
-      return {
-        name,
-        access: { get: (object) => Reflect.get(object, name), set: (object, value) => setOwn(object, name, value) },
-        make: (object) => setOwn(object, name, make.call(object)),
-      };
-    }),
+  return fieldsOfClass.getOrInsertComputed(record, () =>
+    record.chain.flatMap(({ info }) =>
+      Object.entries(info?.volatiles ?? {}).map(([name, make]): KeptVolatile => {
+        if (name.startsWith("#"))
+          return { name, access: info!.volatilePrivates?.[name], make: (object) => make.call(object) };
+        return {
+          name,
+          access: { get: (object) => Reflect.get(object, name), set: (object, value) => setOwn(object, name, value) },
+          make: (object) => setOwn(object, name, make.call(object)),
+        };
+      }),
+    ),
   );
-  fieldsOfClass.set(record, fields);
-  return fields;
 }
 
 /** Whether the content of this one value cannot be copied. */

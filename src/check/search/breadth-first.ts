@@ -148,11 +148,11 @@ export class BreadthFirst {
     if (graph === undefined) return;
     graph.begin(number);
     for (let i = 0; i < count; i++)
-      graph.add(this.visited.numberOf(successors.low[i]!, successors.high[i]!), successors.sources[i]!);
+      graph.add(this.visited.wordOf(successors.low[i]!, successors.high[i]!), successors.sources[i]!);
     const { fairness } = successors;
     for (let at = 0; at < fairness.length; at += 2) {
       const i = fairness[at]!;
-      graph.add(i < 0 ? number : this.visited.numberOf(successors.low[i]!, successors.high[i]!), fairness[at + 1]!);
+      graph.add(i < 0 ? number : this.visited.wordOf(successors.low[i]!, successors.high[i]!), fairness[at + 1]!);
     }
   }
 

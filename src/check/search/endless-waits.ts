@@ -87,9 +87,8 @@ export class EndlessWaits {
       if (model.stopsTimerIn(state) || (model.notes.has("clock") && isExpanded(state) && model.readsClockIn(state)))
         return;
       for (const start of deployments?.wanted(state) ?? []) {
-        const key = `${start.name} ${start.isRollback}`;
-        if (!this.#refused.has(key)) this.#refused.set(key, { start, states: new Set() });
-        if (deployments!.refusalOf(start, state) !== undefined) this.#refused.get(key)!.states.add(number);
+        const { states } = this.#refused.getOrInsert(`${start.name} ${start.isRollback}`, { start, states: new Set() });
+        if (deployments!.refusalOf(start, state) !== undefined) states.add(number);
       }
       if (model.definition.mayWaitForever) return;
       for (const [client, states] of waits.entries())

@@ -30,41 +30,27 @@ class PathProperties {
   readonly graph: StateGraph | undefined;
   readonly #properties: readonly LivenessProperty[];
   /** Each property has two bits for each state: whether `holds` is true, and for `leadsTo` whether `from` is. */
-  readonly #marks: Uint8Array[] = [];
-  #count = 0;
+  readonly #marks: readonly number[][];
 
   constructor(properties: readonly AnyProperty[]) {
     this.#properties = properties.filter(isLiveness);
+    this.#marks = this.#properties.map(() => []);
     this.graph = this.#properties.length === 0 ? undefined : new StateGraph();
   }
 
   /** Must be called for each state, in the order of their numbers. */
   checkState(state: { holds(predicate: Predicate): boolean }): void {
     if (this.graph === undefined) return;
-    this.#properties.forEach((property, index) =>
-      this.#mark(
-        index,
-        (state.holds(property.holds) ? 1 : 0) | (property.kind === "leadsTo" && state.holds(property.from) ? 2 : 0),
-      ),
-    );
-    this.#count++;
+    for (const [index, property] of this.#properties.entries()) {
+      const holds = state.holds(property.holds);
+      const isFrom = property.kind === "leadsTo" && state.holds(property.from);
+      this.#marks[index]!.push((holds ? 1 : 0) | (isFrom ? 2 : 0));
+    }
   }
 
   /** Replaces `checkState` for a state that a handler's error led to. Every property counts as holding in such a state. */
   skip(): void {
-    this.#properties.forEach((_, index) => this.#mark(index, 1));
-    this.#count++;
-  }
-
-  #mark(property: number, mark: number): void {
-    let marks = this.#marks[property];
-    if (marks === undefined || marks.length === this.#count) {
-      const grown = new Uint8Array(Math.max(1024, this.#count * 2));
-      if (marks !== undefined) grown.set(marks);
-      marks = grown;
-      this.#marks[property] = grown;
-    }
-    marks[this.#count] = mark;
+    for (const marks of this.#marks) marks.push(1);
   }
 
   /**
@@ -189,7 +175,7 @@ export class EveryState {
       return stuck && { property: everythingEnds, what: stuck.what, steps: this.#search.trace(stuck.state) };
     const steps = walkThrough(this.#model, broken.path.length, (at, state) => {
       const { low, high } = fingerprint(state);
-      return visited.numberOf(low, high) === broken.path[at];
+      return visited.wordOf(low, high) === broken.path[at];
     });
     const isStopped = broken.circleFrom === undefined && this.#model.stopsTimerIn(steps.at(-1)!.state);
     const end = `only periodic timers are left, and ${stepsAhead} more turns do not change that`;

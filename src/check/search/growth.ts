@@ -91,7 +91,7 @@ function weightOf(model: AppModel, state: Int32Array): number {
   for (const { number, states } of model.nodes) {
     // Timers are not weighed, because their coming and going would hide the growth of a counter.
     const { services, keyed, clock, dead } = states.view(state[number]!).state;
-    const text = canonicalForm({ services, keyed, clock, dead }).text.replaceAll(/ dueAt:\d+|@\d+/g, "");
+    const text = canonicalForm({ services, keyed, clock, dead }).replaceAll(/ dueAt:\d+|@\d+/g, "");
     weight += text.length;
     for (const [digits] of text.matchAll(/\d+/g)) weight += Number(digits.slice(-15));
   }

@@ -5,7 +5,6 @@
  *
  * A *refinement* makes a search tell more states apart, or bounds it (tables/refinements.ts).
  */
-import { seededChance } from "../../sim/time/choices.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { AppModel, type ModelOptions } from "../world/app-model.ts";
@@ -15,9 +14,8 @@ import { EndlessWaits, mayGoInCircles } from "./endless-waits.ts";
 import { EveryState } from "./every-state.ts";
 import { endlessTimers, type WorldGrowth, growthAfter } from "./growth.ts";
 import type { SearchWatch } from "./search-watch.ts";
-import { type Found, walkAlike } from "./trace-walk.ts";
-import { Walks } from "./walks.ts";
-import type { WalkOptions } from "./random-walk.ts";
+import { type Found, walkAlike, actionsOn } from "./trace-walk.ts";
+import { type WalkOptions, Walks } from "./walks.ts";
 
 /**
  * After this many states, or this many visits to objects of nodes (`work`), the search first checks whether the world
@@ -77,10 +75,7 @@ async function searchModel(
   watch: SearchWatch,
   onProgress: (model: AppModel, figures: SearchFigures) => void,
 ): Promise<SearchOutcome | Refinements> {
-  const search =
-    walk === undefined
-      ? new EveryState(model, { maxStates, maxDepth })
-      : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
+  const search = walk === undefined ? new EveryState(model, { maxStates, maxDepth }) : new Walks(model, walk);
   const { refined, notes, symmetry } = model;
   const isExpanded = (state: Int32Array): boolean => search.rules.isExpanded(state);
   let checks = 0;
@@ -139,9 +134,7 @@ function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): R
   const isLoose = model.nodes.some(({ states }) => states.ports.orders.isLoose);
   if (found === undefined && !isLoose) return undefined;
   const paths = found === undefined ? model.witnesses.map((path) => path()) : [found.steps];
-  const actions = paths.map((steps) =>
-    steps.slice(1).map(({ action }, at) => [...model.actions(steps[at]!.state)][action]!),
-  );
+  const actions = paths.map((steps) => actionsOn(model, steps));
   const [taken = []] = actions;
   const readsAfterTimer =
     found !== undefined &&

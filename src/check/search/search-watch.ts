@@ -67,6 +67,15 @@ export class SearchWatch {
     }
   }
 
+  /** Takes steps until one of them yields a finding. */
+  firstFinding<T>(steps: Iterator<T | undefined>, isOverLimit: () => boolean): Promise<T | "complete" | "stopped"> {
+    const step = (): T | "complete" | "stopped" | undefined => {
+      const { done, value } = steps.next();
+      return done ? "complete" : (value ?? (isOverLimit() ? "stopped" : undefined));
+    };
+    return this.run(step, () => {});
+  }
+
   /** Runs a function after the search was stopped, with a short time limit. */
   briefly(run: () => void): void {
     this.#guard(run, 0);

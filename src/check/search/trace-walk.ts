@@ -17,23 +17,36 @@ export interface Found {
 }
 
 /**
- * Takes these actions and returns the steps. There are fewer steps than actions if an action does not exist, because
- * the world has changed since the actions were recorded.
+ * Takes up to `count` actions after an initial state. `choose` gets the latest state and its successors, and returns the
+ * number of the next action. The path ends early if there is no such action.
  */
-export function walkActions(model: Model, actions: readonly number[]): StepTaken[] {
-  const first = actions[0] ?? 0;
+function walk(
+  model: Model,
+  first: number,
+  count: number,
+  choose: (at: number, state: Int32Array, successors: Successors) => number,
+): StepTaken[] {
   let state = model.initial()[first];
   if (state === undefined) return [];
   const steps: StepTaken[] = [{ state, action: first }];
   const successors = new Successors(model.width);
-  for (const action of actions.slice(1)) {
+  for (let at = 0; at < count; at++) {
     successors.begin(state, 0, 0);
     model.expand(state, successors);
-    if (action >= successors.count) break;
+    const action = choose(at, state, successors);
+    if (action < 0 || action >= successors.count) break;
     state = successors.row(action);
     steps.push({ state, action });
   }
   return steps;
+}
+
+/**
+ * Takes these actions and returns the steps. There are fewer steps than actions if an action does not exist, because
+ * the world has changed since the actions were recorded.
+ */
+export function walkActions(model: Model, [first = 0, ...actions]: readonly number[]): StepTaken[] {
+  return walk(model, first, actions.length, (at) => actions[at]!);
 }
 
 /**
@@ -45,20 +58,11 @@ export function walkThrough(
   length: number,
   isNext: (at: number, state: Int32Array) => boolean,
 ): StepTaken[] {
-  const initial = model.initial();
-  const first = initial.findIndex((state) => isNext(0, state));
-  let state = initial[first]!;
-  const steps: StepTaken[] = [{ state, action: first }];
-  const successors = new Successors(model.width);
-  for (let at = 1; at < length; at++) {
-    successors.begin(state, 0, 0);
-    model.expand(state, successors);
-    const rows = Array.from({ length: successors.count }, (_, row) => successors.row(row));
-    const action = rows.findIndex((row) => isNext(at, row));
-    assert(action >= 0, "each state of a path leads to the next");
-    state = rows[action]!;
-    steps.push({ state, action });
-  }
+  const first = model.initial().findIndex((state) => isNext(0, state));
+  const steps = walk(model, first, length - 1, (at, _, successors) =>
+    Array.from({ length: successors.count }, (_, row) => successors.row(row)).findIndex((row) => isNext(at + 1, row)),
+  );
+  assert(steps.length === length, "each state of a path leads to the next");
   return steps;
 }
 
@@ -74,17 +78,12 @@ export function walkChoosing(
   model: AppModel,
   first: number,
   count: number,
-  choose: (possible: readonly Action[], at: number) => number,
+  choose: (possible: readonly Action[], at: number, state: Int32Array) => number,
 ): StepTaken[] {
-  const steps = walkActions(model, [first]);
-  const successors = new Successors(model.width);
-  for (let at = 0; at < count && steps.length > 0; at++) {
-    const { state } = steps.at(-1)!;
-    const action = choose([...model.actions(state)], at);
-    successors.begin(state, 0, 0);
-    model.expand(state, successors);
-    if (action < 0 || action >= successors.count) break;
-    steps.push({ state: successors.row(action), action });
-  }
-  return steps;
+  return walk(model, first, count, (at, state) => choose([...model.actions(state)], at, state));
+}
+
+/** The actions that lead from each step of a path to the next. */
+export function actionsOn(model: AppModel, steps: readonly StepTaken[]): Action[] {
+  return steps.slice(1).map(({ action }, at) => [...model.actions(steps[at]!.state)][action]!);
 }

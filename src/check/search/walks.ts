@@ -1,6 +1,7 @@
 /**
- * The search by random walks, for worlds that are too large to visit every state. random-walk.ts takes the steps; here
- * the walks are judged, and one that violates a property is made shorter.
+ * The search by random walks, for worlds that are too large to visit every state. A walk starts in an initial state and
+ * takes one of the possible actions at random, until there is none or the walk is long enough. Only the current walk is
+ * kept, and one that violates a property is made shorter. Walks can find violations, but cannot show that there are none.
  *
  * A liveness property that has not come true in a long walk may only need more time. So more walks start from where
  * that one ended, and the property is violated if none of them makes it true. Bisection then finds the critical
@@ -9,7 +10,7 @@
  */
 import type { AppModel } from "../world/app-model.ts";
 import { Successors, type Choose, type StepTaken } from "../tables/model.ts";
-import { RandomWalk, takeByChance } from "./random-walk.ts";
+import { seededChance } from "../../sim/time/choices.ts";
 import {
   everythingEnds,
   isLiveness,
@@ -21,6 +22,21 @@ import { shorterWalk } from "./shorter-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
 import type { SearchFigures } from "./breadth-first.ts";
+
+/**
+ * The option `walk` of `check`.
+ * @group Supporting types
+ */
+export interface WalkOptions {
+  /** The number of steps of all walks together. */
+  readonly steps: number;
+  /** The same seed gives the same walks. */
+  readonly seed: number;
+  /** The maximum number of steps in one walk. Default 1,000. */
+  readonly maxSteps?: number | undefined;
+  /** Whether the trace of a violation is made shorter. Default true. */
+  readonly shrink?: boolean | undefined;
+}
 
 /** This many steps are taken between two checks of the time limit. */
 const sliceSteps = 200;
@@ -91,54 +107,113 @@ export class Walks {
   readonly #model: AppModel;
   readonly rules: WorldRules;
   readonly #paths: WalkPaths;
-  readonly #walk: RandomWalk;
-  readonly #steps: number;
+  readonly #options: WalkOptions;
   readonly #maxSteps: number;
-  readonly #isShrunk: boolean;
   readonly #choose: Choose;
   readonly #successors: Successors;
+  /** The number of walks, of the steps of all of them, and of the steps of the longest one. */
+  readonly #counts = { walks: 0, steps: 0, longest: 0 };
+  /** The last state of the current walk. */
+  readonly #state: Int32Array;
+  /** The choices made in the current walk, with which it can be repeated. */
+  #choices: number[] = [];
+  #taken = 0;
+  #isOver = true;
+  /** Whether the current walk violates a property. The next field has what is wrong in its last state, if anything. */
+  #isKept = false;
+  #violation: string | undefined;
   /** The property that did not come true in the walk that was kept. */
   #unmet: (Unmet & { readonly isEnd: boolean }) | undefined;
 
-  constructor(
-    model: AppModel,
-    options: {
-      readonly steps: number;
-      readonly maxSteps: number;
-      readonly choose: Choose;
-      readonly shrink?: boolean | undefined;
-    },
-  ) {
-    const { properties } = model.definition;
+  constructor(model: AppModel, options: WalkOptions) {
     this.#model = model;
-    this.#paths = new WalkPaths(properties);
+    this.#paths = new WalkPaths(model.definition.properties);
     this.rules = new WorldRules(model, this.#paths);
-    const begun = (): void => {
-      this.#paths.begin();
-      this.rules.stuck = undefined;
-    };
-    const follower = { begun, ended: (isEnd: boolean) => this.#ended(isEnd) };
-    this.#walk = new RandomWalk(model, this.rules, properties.some(isLiveness) ? { ...options, follower } : options);
-    this.#choose = options.choose;
+    this.#options = options;
+    this.#maxSteps = options.maxSteps ?? 1000;
+    this.#choose = seededChance(options.seed);
     this.#successors = new Successors(model.width);
-    this.#steps = options.steps;
-    this.#maxSteps = options.maxSteps;
-    this.#isShrunk = options.shrink !== false;
+    this.#state = new Int32Array(model.width);
   }
 
   run(): "violated" | "walked" | undefined {
-    if (this.#walk.run(Math.min(sliceSteps, this.#steps - this.#walk.steps))) return "violated";
+    const { steps } = this.#options;
+    for (let left = Math.min(sliceSteps, steps - this.#counts.steps); left > 0; left--) {
+      if (this.#isOver) this.#begin();
+      else this.#step();
+      if (this.#isKept) return "violated";
+    }
     // Walks that end where they begin take no steps, and count as if they took one.
-    return Math.max(this.#walk.steps, this.#walk.walks) >= this.#steps ? "walked" : undefined;
+    return Math.max(this.#counts.steps, this.#counts.walks) >= steps ? "walked" : undefined;
+  }
+
+  readonly #chooseAndRecord: Choose = (count) => {
+    const chosen = this.#choose(count);
+    this.#choices.push(chosen);
+    return chosen;
+  };
+
+  #begin(): void {
+    this.#counts.walks++;
+    this.#choices = [];
+    this.#taken = 0;
+    this.#paths.begin();
+    this.rules.stuck = undefined;
+    const initial = this.#model.initial();
+    this.#state.set(initial[this.#chooseAndRecord(initial.length)]!);
+    this.#judgeState(undefined);
+  }
+
+  #step(): void {
+    const isLong = this.#taken >= this.#maxSteps;
+    const judge = this.rules.stepsFrom?.(this.#state);
+    if (isLong || !this.#takeByChance(this.#state, this.#chooseAndRecord)) {
+      this.#isOver = true;
+      this.#isKept = this.#ended(!isLong);
+      return;
+    }
+    this.#taken++;
+    this.#counts.steps++;
+    this.#counts.longest = Math.max(this.#counts.longest, this.#taken);
+    this.#judgeState(judge?.(this.#state));
+  }
+
+  #judgeState(wrongStep: string | undefined): void {
+    this.#violation = wrongStep ?? this.rules.violation(this.#state);
+    this.#isKept = this.#violation !== undefined;
+    this.#isOver = !this.rules.isExpanded(this.#state);
+  }
+
+  /** Changes `state` to one of its successors. Returns false if it has none. */
+  #takeByChance(state: Int32Array, choose: Choose): boolean {
+    const successors = this.#successors;
+    successors.begin(state, 0, 0);
+    this.#model.expandOne(state, successors, choose);
+    if (successors.count > 0) state.set(successors.rows.subarray(0, state.length));
+    return successors.count > 0;
+  }
+
+  /** The states of the current walk. */
+  #states(): Int32Array[] {
+    let at = 0;
+    const again: Choose = () => this.#choices[at++]!;
+    const initial = this.#model.initial();
+    const states = [initial[again(initial.length)]!.slice()];
+    while (at < this.#choices.length) {
+      const state = states.at(-1)!.slice();
+      this.#takeByChance(state, again);
+      states.push(state);
+    }
+    return states;
   }
 
   /**
-   * If a walk ended only because it was long enough, a property counts only if the walk has waited for it for at least
-   * half of `#maxSteps`.
+   * Returns true if the walk violates a property. `isEnd` means that nothing more can happen. If a walk ended only
+   * because it was long enough, a property counts only if the walk has waited for it for at least half of `#maxSteps`.
    */
   #ended(isEnd: boolean): boolean {
     for (const each of this.#paths.unmet(isEnd ? 0 : this.#maxSteps / 2)) {
-      if (!isEnd && this.#canComeTrue(each.property.holds, this.#walk.last)) continue;
+      if (!isEnd && this.#canComeTrue(each.property.holds, this.#state)) continue;
       this.#unmet = { ...each, isEnd };
       return true;
     }
@@ -149,11 +224,7 @@ export class Walks {
   #canComeTrue(predicate: Predicate, from: Int32Array): boolean {
     for (let walk = 0; walk < judgingWalks; walk++) {
       const state = from.slice();
-      for (
-        let step = 0;
-        step < this.#maxSteps && takeByChance(this.#model, state, this.#successors, this.#choose);
-        step++
-      )
+      for (let step = 0; step < this.#maxSteps && this.#takeByChance(state, this.#choose); step++)
         if (this.rules.holds(predicate, state)) return true;
     }
     return false;
@@ -175,21 +246,20 @@ export class Walks {
   }
 
   last(): Int32Array {
-    return this.#walk.last;
+    return this.#state;
   }
 
   figures(): SearchFigures {
-    return { states: 0, transitions: this.#walk.steps, depth: this.#walk.maxSteps, waiting: 0, bytesPerState: 0 };
+    return { states: 0, transitions: this.#counts.steps, depth: this.#counts.longest, waiting: 0, bytesPerState: 0 };
   }
 
   found(): Found | undefined {
-    const { violation } = this.#walk;
-    if (violation !== undefined) return this.#shortened(this.rules.broken, violation);
+    if (this.#violation !== undefined) return this.#shortened(this.rules.broken, this.#violation);
     const { stuck } = this.rules;
     if (this.#unmet === undefined)
-      return stuck && { property: everythingEnds, what: stuck.what, steps: this.#stepsThrough(this.#walk.states()) };
+      return stuck && { property: everythingEnds, what: stuck.what, steps: this.#stepsThrough(this.#states()) };
     const { property, since, isEnd } = this.#unmet;
-    const states = this.#walk.states();
+    const states = this.#states();
     const isStaying = property.kind === "eventuallyAlways";
     const verb = isStaying ? "stay true" : "become true";
     const criticalAt = isStaying && isEnd ? undefined : this.#criticalAt(property.holds, states, since);
@@ -216,9 +286,9 @@ export class Walks {
       what = wrong;
       return true;
     };
-    const states = this.#isShrunk
-      ? shorterWalk(this.#model, this.#walk.states(), ends, (state) => rules.isExpanded(state))
-      : this.#walk.states();
+    let states: readonly Int32Array[] = this.#states();
+    if (this.#options.shrink !== false)
+      states = shorterWalk(this.#model, states, ends, (state) => rules.isExpanded(state));
     return { property, what, steps: this.#stepsThrough(states) };
   }
 

@@ -42,11 +42,6 @@ export interface Model {
    */
   processOf?(source: Source): number;
   readonly symmetry?: ModelSymmetry | undefined;
-  /**
-   * Adds one of the states that `expand` would add, chosen by `choose`, or none if there is none. Faster than making
-   * all of them.
-   */
-  expandOne?(state: Int32Array, successors: Successors, choose: Choose): void;
 }
 
 /** A symmetry reduction, for models in which some different states count as one. */

@@ -83,12 +83,7 @@ export class VisitedStates {
     return number;
   }
 
-  /** Returns the number of a state that is in the table. This needs `keeps: "numbers"`. */
-  numberOf(low: number, high: number): number {
-    return this.wordOf(low, high);
-  }
-
-  /** The word of a state that is in the table. Setting `word` then changes it. */
+  /** The word of a state that is in the table: with `keeps: "numbers"`, its number. Setting `word` then changes it. */
   wordOf(low: number, high: number): number {
     this.has(low, high);
     return this.word;

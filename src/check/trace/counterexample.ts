@@ -93,18 +93,10 @@ export interface PropertyViolation {
 }
 
 /** A violation with all that is needed to show it. */
-export interface Counterexample {
+export interface Counterexample extends Omit<PropertyViolation, "trace"> {
   readonly nodes: readonly string[];
   readonly clients: readonly string[];
-  readonly property: string;
-  readonly what: string;
   readonly steps: readonly TraceStep[];
-  /** This field and the next ones mean the same as in PropertyViolation. */
-  readonly circleFrom?: number;
-  readonly criticalAt?: number;
-  readonly closely?: true;
-  readonly advice?: readonly string[];
-  readonly refined?: Refinements;
 }
 
 export interface MessagePath {
@@ -125,11 +117,7 @@ export interface MessagePath {
 export function messagePaths(steps: readonly TraceStep[]): MessagePath[] {
   const consumers = new Map<string, number[]>();
   steps.forEach(({ node, from, sentBy }, at) => {
-    if (from === undefined || sentBy === undefined) return;
-    const key = channel(sentBy, from, node);
-    const known = consumers.get(key);
-    if (known === undefined) consumers.set(key, [at]);
-    else known.push(at);
+    if (from !== undefined && sentBy !== undefined) consumers.getOrInsert(channel(sentBy, from, node), []).push(at);
   });
   return steps.flatMap(({ node, sent }, sentAt) =>
     sent.map(({ from = node, to, what }) => {

@@ -101,39 +101,38 @@ export function walkedAgain(
  * a step differs, MK_WORLD_INVALID, MK_START_FAILED.
  */
 export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?: ModelOptions["from"]): Explorer {
-  return withTraps(() => replayTrapped(definition, trace, from));
-}
-
-function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: ModelOptions["from"]): Explorer {
-  const { persistence, faults, crashes, refined, steps, circleFrom, property } = trace;
-  const names = [...membersOf(definition.nodes).keys()];
-  if (!isDeepStrictEqual(names, trace.nodes))
-    throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
-  const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
-  const taken = walkActions(
-    model,
-    steps.map(({ action }) => action),
-  );
-  const walked = taken.length === 0 ? [] : traceOf(model, taken);
-  for (const [at, step] of steps.entries()) {
-    const difference = walked[at] === undefined ? "it is no longer possible" : differenceOf(step, walked[at]);
-    if (difference !== undefined)
-      throw different(
-        `step ${at} (${step.node === "" ? "" : `${step.node}: `}${step.what}) differs from the trace: ${difference}`,
-      );
-  }
-  const last = taken.at(-1)!.state;
-  if (circleFrom !== undefined && !isDeepStrictEqual(last, taken[circleFrom]!.state))
-    throw different(`the state after step ${steps.length - 1} is no longer the same as after step ${circleFrom}`);
-  // The violations of a generated deployment show only beside other runs, and the digests prove that this one ends alike.
-  const isCompared = trace.deployed !== undefined && trace.scenario !== undefined;
-  if (circleFrom === undefined && trace.criticalAt === undefined && !isCompared && isOfTheEnd(definition, property)) {
-    const rules = new WorldRules(model);
-    const what = (taken.length > 1 ? rules.stepsFrom?.(taken.at(-2)!.state)(last) : undefined) ?? rules.violation(last);
-    if (what === undefined || rules.broken !== property)
-      throw different(`${JSON.stringify(property)} is no longer violated after step ${steps.length - 1}`);
-  }
-  return new Explorer(model, taken);
+  return withTraps(() => {
+    const { persistence, faults, crashes, refined, steps, circleFrom, property } = trace;
+    const names = [...membersOf(definition.nodes).keys()];
+    if (!isDeepStrictEqual(names, trace.nodes))
+      throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
+    const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
+    const taken = walkActions(
+      model,
+      steps.map(({ action }) => action),
+    );
+    const walked = taken.length === 0 ? [] : traceOf(model, taken);
+    for (const [at, step] of steps.entries()) {
+      const difference = walked[at] === undefined ? "it is no longer possible" : differenceOf(step, walked[at]);
+      if (difference !== undefined)
+        throw different(
+          `step ${at} (${step.node === "" ? "" : `${step.node}: `}${step.what}) differs from the trace: ${difference}`,
+        );
+    }
+    const last = taken.at(-1)!.state;
+    if (circleFrom !== undefined && !isDeepStrictEqual(last, taken[circleFrom]!.state))
+      throw different(`the state after step ${steps.length - 1} is no longer the same as after step ${circleFrom}`);
+    // The violations of a generated deployment show only beside other runs, and the digests prove that this one ends alike.
+    const isCompared = trace.deployed !== undefined && trace.scenario !== undefined;
+    if (circleFrom === undefined && trace.criticalAt === undefined && !isCompared && isOfTheEnd(definition, property)) {
+      const rules = new WorldRules(model);
+      const what =
+        (taken.length > 1 ? rules.stepsFrom?.(taken.at(-2)!.state)(last) : undefined) ?? rules.violation(last);
+      if (what === undefined || rules.broken !== property)
+        throw different(`${JSON.stringify(property)} is no longer violated after step ${steps.length - 1}`);
+    }
+    return new Explorer(model, taken);
+  });
 }
 
 /**

@@ -54,16 +54,10 @@ export function stepOutcome({ sent, answered }: TraceStep): string {
 
 /** Groups equal messages to several nodes into one item. */
 function grouped(sent: readonly SentMessage[]): string[] {
-  const groups = new Map<string, string[]>();
-  for (const { from, to, what } of sent) {
-    const key = `${from ?? ""}\n${what}`;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [to]);
-    else group.push(to);
-  }
-  return [...groups].map(([key, to]) => {
+  const groups = Map.groupBy(sent, ({ from = "", what }) => `${from}\n${what}`);
+  return Array.from(groups, ([key, group]) => {
     const [from, what] = key.split("\n");
-    return `${from === "" ? "" : `${from} `}-> ${to.join(", ")}: ${what}`;
+    return `${from === "" ? "" : `${from} `}-> ${group.map(({ to }) => to).join(", ")}: ${what}`;
   });
 }
 

@@ -7,7 +7,6 @@ import { createHash } from "node:crypto";
 import type { Action } from "../world/actions.ts";
 import type { AppModel } from "../world/app-model.ts";
 import { formatOutcome, formatInvocation, formatTarget, formatValues } from "../../sim/world/format-values.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
 import { pendingWorkOf, stateDifference } from "../node/state-difference.ts";
@@ -20,32 +19,19 @@ export const underWayMark = "under way: ";
 export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep[] {
   /** For each channel, the steps that sent the messages that wait in it. */
   const senders = new Map<string, number[]>();
-  const note = (from: string, step: number, sent: readonly SentMessage[]): void => {
-    for (const { to } of sent) {
-      const channel = `${from} ${to}`;
-      const waiting = senders.get(channel);
-      if (waiting === undefined) senders.set(channel, [step]);
-      else waiting.push(step);
-    }
+  const noteSent = (from: string, to: string, step: number): void => {
+    senders.getOrInsert(`${from} ${to}`, []).push(step);
   };
   const born = steps[0]!;
   const underWay = model.nodes.flatMap((from) =>
     model.nodes.flatMap((to) =>
-      Array.from(
-        model.messages.inQueue(born.state[model.layout.queue(from.number, to.number)]!),
-        (message): SentMessage => ({
-          from: from.name,
-          to: to.name,
-          what: formatTracedMessage(model.messages.payloadOf(message)),
-        }),
-      ),
+      Array.from(model.messages.inQueue(born.state[model.layout.queue(from.number, to.number)]!), (message) => ({
+        from: from.name,
+        to: to.name,
+        payload: model.messages.payloadOf(message),
+      })),
     ),
   );
-  const initialPayloads = model.nodes
-    .flatMap((from) =>
-      model.nodes.flatMap((to) => [...model.messages.inQueue(born.state[model.layout.queue(from.number, to.number)]!)]),
-    )
-    .map((message) => model.messages.payloadOf(message));
   const trace: TraceStep[] = [
     {
       node: "",
@@ -53,16 +39,16 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       ...drawnOf(model.drawnAtBirth(born.action)),
       action: born.action,
       of: model.initial().length,
-      sent: underWay,
+      sent: underWay.map(({ from, to, payload }) => ({ from, to, what: formatTracedMessage(payload) })),
       answered: [],
       changes: [],
       digest: digestOf(
-        model.nodes.map(({ number, states }) => stateText(states.view(born.state[number]!).state)),
-        initialPayloads.map(textForDigest),
+        model.nodes.map(({ number, states }) => canonicalForm(states.view(born.state[number]!).state)),
+        underWay.map(({ payload }) => textForDigest(payload)),
       ),
     },
   ];
-  for (const message of underWay) note(message.from!, 0, [message]);
+  for (const { from, to } of underWay) noteSent(from, to, 0);
   for (let at = 1; at < steps.length; at++) {
     const before = steps[at - 1]!.state;
     const actions = [...model.actions(before)];
@@ -106,7 +92,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       changes,
       digest: digestOfAction(model, { node, effect }),
     });
-    for (const message of sent) note(message.from ?? node, at, [message]);
+    for (const message of sent) noteSent(message.from ?? node, message.to, at);
   }
   return trace;
 }
@@ -115,7 +101,7 @@ function digestOfAction(model: AppModel, { node, effect }: Pick<Action, "node" |
   const { states } = model.nodes.find(({ name }) => name === node)!;
   const isSecond = (_: number, at: number): boolean => at % 2 === 1;
   return digestOf(
-    [stateText(states.view(effect.to).state)],
+    [canonicalForm(states.view(effect.to).state)],
     effect.sent.filter(isSecond).map((message) => model.messages.payloadOf(message)),
     effect.answered
       .filter(isSecond)
@@ -133,10 +119,6 @@ function formatBeginning({ nodes, stored }: AppModel): string {
   return stored.length === nodes.length
     ? "every node as it was stored"
     : `${names} as stored, the other nodes are born`;
-}
-
-function stateText(state: NodeState): string {
-  return canonicalForm(state).text;
 }
 
 /**

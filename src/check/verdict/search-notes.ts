@@ -24,11 +24,7 @@ export class SearchNotes {
    * program.
    */
   gap(kind: GapKind, name: string | undefined, location: string | undefined): void {
-    let noted = this.#gaps.get(kind);
-    if (noted === undefined) {
-      noted = { names: new Set(), places: new Set() };
-      this.#gaps.set(kind, noted);
-    }
+    const noted = this.#gaps.getOrInsertComputed(kind, () => ({ names: new Set(), places: new Set() }));
     if (name !== undefined) noted.names.add(name);
     if (location !== undefined) noted.places.add(location);
   }

@@ -116,15 +116,13 @@ const sources = new Map<string, readonly string[]>();
 
 /** Returns the lines of the file, or none if it cannot be read. */
 export function sourceOf({ file }: SourceLocation): readonly string[] {
-  let lines = sources.get(file);
-  if (lines !== undefined) return lines;
-  try {
-    lines = readFileSync(file, "utf8").split(/\r?\n/);
-  } catch {
-    lines = [];
-  }
-  sources.set(file, lines);
-  return lines;
+  return sources.getOrInsertComputed(file, () => {
+    try {
+      return readFileSync(file, "utf8").split(/\r?\n/);
+    } catch {
+      return [];
+    }
+  });
 }
 
 /** The first line of the location's file, from line `from` on, for which `isIt` is true. */

@@ -116,7 +116,7 @@ class RenamedView {
 
   canonicalText(subject: Compared): string {
     const root = "value" in subject ? subject.value : subject.states.view(subject.state).state;
-    return canonicalForm(root, { rename: this.#rename }).text;
+    return canonicalForm(root, this.#rename);
   }
 
   /** A multiset hash: the sum of the hashes of all entries of all objects, so that their order does not matter. */
@@ -137,8 +137,7 @@ class RenamedView {
   }
 
   #hashOfState(states: NodeStates, state: number): number {
-    const hashes = this.#objectHashes.get(states) ?? [];
-    this.#objectHashes.set(states, hashes);
+    const hashes = this.#objectHashes.getOrInsert(states, []);
     const { node, images } = states.moment(state);
     let forms: ObjectForms | undefined;
     let sum = 0;

@@ -73,16 +73,17 @@ export class ModelClients {
   }
 
   #callOf(client: number, at: number): NumberedCall | null {
-    const known = this.#calls[client]![at];
-    if (known !== undefined) return known;
+    const calls = this.#calls[client]!;
+    if (calls[at] === undefined) calls[at] = this.#numberedCall(client, at);
+    return calls[at];
+  }
+
+  #numberedCall(client: number, at: number): NumberedCall | null {
     const name = this.names[client]!;
     const answers = this.states.answersOf(at);
     const isOld = this.states.followsOld(at);
     const call = (isOld ? this.#definition.deployment!.before : this.#definition).nextCall(name, answers);
-    if (call === undefined) {
-      this.#calls[client]![at] = null;
-      return null;
-    }
+    if (call === undefined) return null;
     const what = `${call.node}/${call.service}.${call.method}`;
     // A backup may hold a request that its client has given up. So the number says which of the client's calls it is.
     const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
@@ -94,9 +95,7 @@ export class ModelClients {
     // The call goes straight to the part that owns the service. Another part would only forward it, and the client does
     // nothing until it has the answer.
     const node = this.#shared.nodeNumber(memberWith(this.#definition.nodes, call.node, call.service));
-    const numbered = { call, key, node, event, request };
-    this.#calls[client]![at] = numbered;
-    return numbered;
+    return { call, key, node, event, request };
   }
 
   /** Gives a client this outcome in the newest successor. */

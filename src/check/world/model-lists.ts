@@ -45,12 +45,10 @@ export class ModelLists {
   }
 
   #drift({ node, drifts }: ListedNode, state: Int32Array): string {
-    const number = state[node.number]!;
-    if (!drifts.has(number)) {
+    return drifts.getOrInsertComputed(state[node.number]!, (number) => {
       const moment = node.states.moment(number);
-      drifts.set(number, moment.node.findListDrift(moment) ?? "");
-    }
-    return drifts.get(number)!;
+      return moment.node.findListDrift(moment) ?? "";
+    });
   }
 
   #staleCopy({ node, collector, staleCopies }: ListedNode, state: Int32Array): string {
@@ -59,11 +57,9 @@ export class ModelLists {
     if (collector === undefined || state[layout.losses] !== 0) return "";
     if (state[layout.queue(node.number, collector.number)] !== 0) return "";
     if (state[layout.queue(collector.number, node.number)] !== 0) return "";
-    const key = `${state[collector.number]} ${state[node.number]}`;
-    if (!staleCopies.has(key)) {
+    return staleCopies.getOrInsertComputed(`${state[collector.number]} ${state[node.number]}`, () => {
       const first = collector.states.view(state[collector.number]!).state;
-      staleCopies.set(key, findStaleCopy(first, node.states.view(state[node.number]!).state) ?? "");
-    }
-    return staleCopies.get(key)!;
+      return findStaleCopy(first, node.states.view(state[node.number]!).state) ?? "";
+    });
   }
 }

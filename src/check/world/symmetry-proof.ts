@@ -13,7 +13,7 @@ import { readPayload } from "../../turn/state/payload.ts";
 import { formatNodeEvent } from "../node/node-events.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import type { TurnEffect } from "../node/turn-table.ts";
-import { locationOfError, sourceOf } from "../verdict/source-location.ts";
+import { locationOfError, locationInFile } from "../verdict/source-location.ts";
 import type { AppModel } from "./app-model.ts";
 import { type Compared, Likeness, matchQuality } from "./likeness.ts";
 import type { OwnEvent } from "./model-node.ts";
@@ -329,6 +329,5 @@ function paired(
 function lineOfSymmetric(declaration: Error | undefined): string | undefined {
   const location = declaration && locationOfError(declaration);
   if (location === undefined) return undefined;
-  const line = sourceOf(location).findIndex((text, at) => at + 1 >= location.line && /\bsymmetric\b/.test(text));
-  return line < 0 ? location.name : location.name.replace(/\d+$/, String(line + 1));
+  return locationInFile(location, location.line, (text) => /\bsymmetric\b/.test(text)) ?? location.name;
 }
