@@ -1,12 +1,12 @@
 /** Data directories whose bits are flipped: a small one, of which each bit is tried, and a large one. */
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { crc32 } from "node:zlib";
 import { directory, keepEverything, keepPayload, MemoryNode, type LogSizes } from "./memory-node.ts";
 
 const noBytes = new Uint8Array(1024 * 1024);
 
 /** Large directories are read whole for each bit: with a checksum of the machine's own. */
-class FastDisk extends MemoryDisk {
+class FastDisk extends TestDisk {
   override crc32(bytes: Uint8Array, seed: number, start: number, end: number): number {
     return crc32(bytes.subarray(start, end), seed);
   }
@@ -17,7 +17,7 @@ class FastDisk extends MemoryDisk {
 }
 
 export interface Built {
-  readonly disk: MemoryDisk;
+  readonly disk: TestDisk;
   readonly sizes: LogSizes;
 }
 

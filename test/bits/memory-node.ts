@@ -12,7 +12,7 @@ import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import { protocolVersion, writeHello } from "#maceken/protocol/frame.js";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";
@@ -122,13 +122,13 @@ export interface LogSizes {
 /** A node at work. */
 export class MemoryNode {
   readonly kernel: KernelCore;
-  readonly #disk: MemoryDisk;
+  readonly #disk: TestDisk;
   readonly #log: TurnLog;
   #durable = 0;
   #connection = 1;
   #request = 0;
 
-  constructor(disk: MemoryDisk, sizes: LogSizes) {
+  constructor(disk: TestDisk, sizes: LogSizes) {
     this.#disk = disk;
     const { kernel, effects, begin } = recoverNode(disk, sizes, (turn) => (this.#durable = turn));
     this.kernel = kernel;

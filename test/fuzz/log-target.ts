@@ -15,7 +15,7 @@ import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { pieceHeader, pieceKinds } from "#maceken/log/format/snapshot-format.js";
 import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import type { Draw } from "../lib/random.ts";
 import { decodeTurn, directory, smallSegments, TestNode } from "../log/harness.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";
@@ -23,8 +23,8 @@ import { recordedRun } from "./recorded-run.ts";
 import { takes, type FuzzTarget, type Tally } from "./target.ts";
 
 /** Small enough that a thousand mutations a second are read whole. */
-function written(): { disk: MemoryDisk; writers: readonly number[] } {
-  const disk = new MemoryDisk();
+function written(): { disk: TestDisk; writers: readonly number[] } {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk);
   for (let i = 0; i < 24; i++) {
@@ -42,7 +42,7 @@ function written(): { disk: MemoryDisk; writers: readonly number[] } {
 export class LogTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
   readonly #random: Draw;
-  readonly #disk: MemoryDisk;
+  readonly #disk: TestDisk;
   readonly #writers: readonly number[];
   readonly #names: readonly string[];
   readonly #contents: readonly Uint8Array[];
@@ -102,7 +102,7 @@ export class LogTarget implements FuzzTarget {
           });
           break;
         case 3: {
-          const disk = new MemoryDisk();
+          const disk = new TestDisk();
           disk.makeDirectory(directory);
           put(disk, blockName(1), this.#bent([this.#block]));
           takes(this.tally, () => readBlock(disk, directory, smallSegments.salt, 1));
@@ -125,7 +125,7 @@ export class LogTarget implements FuzzTarget {
   }
 
   #readManifest(): void {
-    const disk = new MemoryDisk();
+    const disk = new TestDisk();
     disk.makeDirectory(directory);
     put(disk, manifestName, this.#bent([this.#manifest]));
     takes(this.tally, () => readManifest(disk, directory));
@@ -163,7 +163,7 @@ export class LogTarget implements FuzzTarget {
     else assert.notEqual(verified, "none");
   }
 
-  #demandPrefix(disk: MemoryDisk): void {
+  #demandPrefix(disk: TestDisk): void {
     const { snapshot, records } = examineTurnLog(disk, { directory, ...smallSegments, onDurable() {}, onFailed() {} });
     const writers: number[] = [];
     for (const chunk of snapshot?.chunks() ?? []) {
@@ -179,7 +179,7 @@ export class LogTarget implements FuzzTarget {
   }
 }
 
-function put(disk: MemoryDisk, name: string, bytes: Uint8Array): void {
+function put(disk: TestDisk, name: string, bytes: Uint8Array): void {
   const path = `${directory}/${name}`;
   if (disk.kind(path) !== null) disk.unlink(path);
   const file = disk.create(path);

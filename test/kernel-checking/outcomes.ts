@@ -1,5 +1,5 @@
 /** What a crash may leave of what was not synced. */
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 import type { Kept, UnsyncedOperation } from "#maceken/sim/machines/unsynced-operations.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import type { Boundary } from "./run.ts";
@@ -31,7 +31,7 @@ export function outcomesOf(
   if (pending === 0) return outcomes;
   if (pending <= everySubset) {
     for (let subset = 0; subset < 1 << pending; subset++)
-      outcomes.push((disk: MemoryDisk) => disk.crash((_, index) => (subset & (1 << index)) !== 0));
+      outcomes.push((disk: TestDisk) => disk.crash((_, index) => (subset & (1 << index)) !== 0));
   } else {
     outcomes.push("none", "all");
     const prefix = 1 + below(pending - 1);
@@ -39,18 +39,18 @@ export function outcomesOf(
     const only = below(pending);
     outcomes.push(
       prefix,
-      (disk: MemoryDisk) => disk.crash((_, index) => index !== lost),
-      (disk: MemoryDisk) => disk.crash((_, index) => index === only),
+      (disk: TestDisk) => disk.crash((_, index) => index !== lost),
+      (disk: TestDisk) => disk.crash((_, index) => index === only),
     );
     const bits = below(1 << 20);
-    outcomes.push((disk: MemoryDisk) => disk.crash((_, index) => ((bits >> (index % 20)) & 1) === 1));
+    outcomes.push((disk: TestDisk) => disk.crash((_, index) => ((bits >> (index % 20)) & 1) === 1));
   }
   for (let i = 0; i < 2; i++) outcomes.push(tornBy(below));
   return outcomes;
 }
 
 /** Writes are torn at a byte or lose some of their sectors. */
-function tornBy(below: (options: number) => number): (disk: MemoryDisk) => MemoryDisk {
+function tornBy(below: (options: number) => number): (disk: TestDisk) => TestDisk {
   const tear = (operation: UnsyncedOperation): Kept => {
     if (operation.kind !== "write") return below(2) === 0;
     const choice = below(4);

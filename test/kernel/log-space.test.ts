@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isBehind, isSnapshotDue, type SnapshotPolicy } from "#maceken/log/writing/snapshot-policy.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { exactText } from "../lib/exact.ts";
 import { directory, LoggedHeap } from "./logged-heap.ts";
 
@@ -26,7 +26,7 @@ const makeRoot = () => ({
 });
 
 test("space is bounded by the live heap, however much turns throw away", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   let node = new LoggedHeap(disk, segmentBytes, makeRoot);
   let [highest, largest, snapshots, written, interrupted] = [0, 0, 0, 0, 0];
@@ -68,7 +68,7 @@ test("space is bounded by the live heap, however much turns throw away", () => {
 });
 
 test("what is out of reach leaves the disk", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new LoggedHeap(disk, segmentBytes, makeRoot);
   const secret = "only here, in what is thrown away";
@@ -96,7 +96,7 @@ test("what is out of reach leaves the disk", () => {
   assert.ok(!present());
 });
 
-function bytesOf(disk: MemoryDisk, name: string): Uint8Array {
+function bytesOf(disk: TestDisk, name: string): Uint8Array {
   const file = disk.open(`${directory}/${name}`, "read");
   const bytes = new Uint8Array(disk.size(file));
   disk.read(file, 0, bytes);

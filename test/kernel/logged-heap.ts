@@ -8,13 +8,13 @@ import { Writer } from "#maceken/codec/writer.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 
 export const directory = "/node";
 
 export class LoggedHeap {
   readonly heap = new Heap((root) => Object.entries(root));
-  readonly disk: MemoryDisk;
+  readonly disk: TestDisk;
   readonly log: TurnLog;
   turns: number;
   durable: number;
@@ -23,7 +23,7 @@ export class LoggedHeap {
     | undefined;
 
   /** Recovers what is there, or is born with `makeRoot`. */
-  constructor(disk: MemoryDisk, segmentBytes: number, makeRoot: () => object) {
+  constructor(disk: TestDisk, segmentBytes: number, makeRoot: () => object) {
     this.disk = disk;
     const opened = openTurnLog(disk, {
       directory,

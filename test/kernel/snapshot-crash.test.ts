@@ -5,7 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { minLargeSize } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
 import { seed } from "../lib/seed.ts";
@@ -37,7 +38,7 @@ function change(root: any, turn: number): void {
 /** What the state was after each turn. */
 type States = string[];
 
-function work(disk: MemoryDisk, states: States, report: (node: LoggedHeap) => void): void {
+function work(disk: TestDisk, states: States, report: (node: LoggedHeap) => void): void {
   const node = new LoggedHeap(disk, segmentBytes, makeRoot);
   report(node);
   const note = () => void (states[node.turns] = exactText(node.root));
@@ -57,7 +58,7 @@ function work(disk: MemoryDisk, states: States, report: (node: LoggedHeap) => vo
   assert.equal(node.log.counters.snapshots, 2);
 }
 
-const outcomes: Record<string, (disk: MemoryDisk, at: number) => MemoryDisk> = {
+const outcomes: Record<string, (disk: TestDisk, at: number) => TestDisk> = {
   "the process alone": (disk) => disk.restart(),
   "everything lost": (disk) => disk.crash(() => false),
   "everything kept": (disk) => disk.crash(() => true),
@@ -71,12 +72,12 @@ const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const every = effort > 1 ? 1 : 4;
 
 test("F01, F10: a crash before any operation of the disk, around snapshots in parts", () => {
-  const rehearsal = new MemoryDisk();
+  const rehearsal = new TestDisk();
   rehearsal.makeDirectory(directory);
   work(rehearsal, [], () => {});
   let runs = 0;
   for (let at = seed % every; at < rehearsal.operations; at += every) {
-    const disk = new MemoryDisk();
+    const disk = new TestDisk();
     disk.makeDirectory(directory);
     disk.fault = (_, __, index) => (index === at ? "crash" : null);
     const states: States = [];

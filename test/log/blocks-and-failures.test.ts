@@ -1,17 +1,17 @@
 /** Blocks of messages when the log fails and while the directory is synced (F07, F10): what a snapshot on disk names is there. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { openTurnLog, type OpenedLog } from "../lib/open-log.ts";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { directory, smallSegments } from "./harness.ts";
 
 const { salt } = smallSegments;
 const content = (block: number): Uint8Array => new Uint8Array(40 + block * 10).fill(block);
-const open = (disk: MemoryDisk): OpenedLog =>
+const open = (disk: TestDisk): OpenedLog =>
   openTurnLog(disk, { directory, ...smallSegments, onDurable: () => {}, onFailed: () => {} });
-function fresh(): MemoryDisk {
-  const disk = new MemoryDisk();
+function fresh(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   return disk;
 }

@@ -14,7 +14,8 @@ import { frameHeaderBytes } from "#maceken/log/format/group-format.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import { readSegment } from "#maceken/log/format/scan.js";
 import { groupsOf } from "#maceken/log/reading/verify.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { codeOf, directory, effort, generator, readAll, smallSegments, TestNode, testSeed } from "./harness.ts";
 
 const { salt } = smallSegments;
@@ -26,15 +27,15 @@ const manifest = (turn: number): Manifest => ({
   meta: new Uint8Array([7]),
   backup: { turn, wallMs: 5 },
 });
-const copy = (disk: MemoryDisk, omitsReplaced = false) =>
+const copy = (disk: TestDisk, omitsReplaced = false) =>
   copyDirectory(disk, { from: directory, to: "/copy", salt, also: ["extra"], omitsReplaced, manifest });
-const writersOf = (disk: MemoryDisk): number[] =>
+const writersOf = (disk: TestDisk): number[] =>
   readAll(
     openTurnLog(disk, { directory: "/copy", ...smallSegments, born: true, onDurable: () => {}, onFailed: () => {} }),
   );
 
-function usedDirectory(): { disk: MemoryDisk; node: TestNode } {
-  const disk = new MemoryDisk();
+function usedDirectory(): { disk: TestDisk; node: TestNode } {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   disk.syncDirectoryNow("");
   const node = new TestNode(disk);
@@ -145,7 +146,7 @@ test("F12, F01: a copy interrupted before any operation is none, or is whole; it
 });
 
 test("F12: what cannot be copied whole is not: a log without a turn, a file that becomes shorter meanwhile", () => {
-  const empty = new MemoryDisk();
+  const empty = new TestDisk();
   empty.makeDirectory(directory);
   new TestNode(empty);
   empty.close(empty.create(`${directory}/extra`));
@@ -222,7 +223,7 @@ test("F12, F05: a copy does not make damage look like an end", () => {
   let silent = 0;
   for (const name of names) {
     for (let offset = 0; offset < 1024; offset += 61) {
-      const flipped = (): MemoryDisk => {
+      const flipped = (): TestDisk => {
         const disk = original.crash(() => true);
         disk.flipBit(`${directory}/${name}`, offset * 8 + 2);
         return disk;

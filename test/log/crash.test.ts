@@ -4,12 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import type { Kept, UnsyncedOperation } from "#maceken/sim/machines/unsynced-operations.js";
 import { alwaysAsynchronous, alwaysBlocking, type SyncPolicy } from "#maceken/log/writing/sync-policy.js";
 import { directory, effort, generator, TestNode, testSeed, Truth } from "./harness.ts";
 
-type Outcome = (disk: MemoryDisk, random: () => number) => MemoryDisk;
+type Outcome = (disk: TestDisk, random: () => number) => TestDisk;
 
 const sectors =
   (random: () => number) =>
@@ -38,7 +39,7 @@ const outcomes: Record<string, Outcome> = {
 const names = Object.keys(outcomes);
 
 /** A run with everything in it. Never returns normally from a crash. */
-function work(disk: MemoryDisk, truth: Truth, syncPolicy: SyncPolicy, random: () => number): void {
+function work(disk: TestDisk, truth: Truth, syncPolicy: SyncPolicy, random: () => number): void {
   const node = new TestNode(disk, truth, { syncPolicy });
   for (let i = 0; i < 14; i++) {
     for (let n = Math.floor(random() * 3); n >= 0; n--) node.append(Math.floor(random() * 150));
@@ -71,7 +72,7 @@ function crashes(action: () => void): boolean {
 }
 
 /** Recovers, perhaps dying on the way; then goes on living and is looked at once more. */
-function recover(disk: MemoryDisk, truth: Truth, depth: number, random: () => number): number {
+function recover(disk: TestDisk, truth: Truth, depth: number, random: () => number): number {
   let runs = 1;
   if (depth > 0) {
     // How many operations this recovery takes, found out on a copy.
@@ -106,7 +107,7 @@ function crashEverywhere(syncPolicy: SyncPolicy, seed: number, pasts: number): n
   const workSeed = seed % 1000;
   const random = generator(seed);
   // The run begins on a disk that already has a past: recycled segments, a snapshot, a reserve.
-  const past = new MemoryDisk();
+  const past = new TestDisk();
   past.makeDirectory(directory);
   const truth = new Truth();
   for (let i = 0; i < pasts; i++) work(past, truth, syncPolicy, generator(workSeed + i));
@@ -154,7 +155,7 @@ for (const [name, policy] of [
 test("F02: crash before every operation of a recovery, and of the recovery after it", () => {
   const seed = testSeed("recovery, every operation");
   const random = generator(seed);
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const truth = new Truth();
   work(disk, truth, alwaysAsynchronous, generator(5));

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import type { DiskFile } from "#maceken/log/disk/disk.js";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
 /** A log with a snapshot, several segments, marks inside, and a mark at its end. */
-function build(): TestNode & { disk: MemoryDisk } {
-  const disk = new MemoryDisk();
+function build(): TestNode & { disk: TestDisk } {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   let node = new TestNode(disk);
   for (let i = 0; i < 60; i++) {
@@ -80,7 +80,7 @@ test("verify agrees with the start about every flipped bit", () => {
 });
 
 test("F04: the last group torn at every byte is dropped", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk, undefined, { syncPolicy: alwaysAsynchronous });
   node.append();
@@ -106,7 +106,7 @@ test("F04: the last group torn at every byte is dropped", () => {
 
 test("F06: without a mark, damage to the very last group looks torn; with one it is refused", () => {
   for (const mark of [false, true]) {
-    const disk = new MemoryDisk();
+    const disk = new TestDisk();
     disk.makeDirectory(directory);
     const node = new TestNode(disk);
     for (let i = 0; i < 3; i++) {
@@ -156,10 +156,10 @@ test("an empty log of a node that was born is refused", () => {
 });
 
 test("a segment of an older backup put among newer ones loses nothing in silence", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   let truth = new TestNode(disk).truth;
-  const disks: MemoryDisk[] = [];
+  const disks: TestDisk[] = [];
   for (let run = 0; run < 3; run++) {
     const node = new TestNode(disk, truth);
     for (let i = 0; i < 6; i++) {
@@ -188,9 +188,9 @@ test("a segment of an older backup put among newer ones loses nothing in silence
 });
 
 test("frames of another log, or made up in a record, are none here", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
-  const other = new MemoryDisk();
+  const other = new TestDisk();
   other.makeDirectory(directory);
   const stranger = new TestNode(other, undefined, { salt: 5 });
   for (let i = 0; i < 4; i++) {
@@ -209,7 +209,7 @@ test("frames of another log, or made up in a record, are none here", () => {
 });
 
 test("a group that reads differently the second time is not sealed as good", () => {
-  class Fickle extends MemoryDisk {
+  class Fickle extends TestDisk {
     override read(file: DiskFile, position: number, into: Uint8Array): number {
       const count = super.read(file, position, into);
       // Only the copying of a group reads less than a whole file.

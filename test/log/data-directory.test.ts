@@ -6,7 +6,8 @@ import { test } from "node:test";
 import { openDataDirectory, readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { openTurnLog } from "../lib/open-log.ts";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { codeOf } from "./harness.ts";
 
@@ -98,7 +99,7 @@ test("F11: another node's directory, another format, a damaged manifest, a missi
 });
 
 test("F12: a directory says in which incarnation it goes on after a restore; the mark of a restore that was done goes with the first opening", () => {
-  const memory = new MemoryDisk();
+  const memory = new TestDisk();
   memory.makeDirectory("/node");
   const restored = openDataDirectory(memory, { path: "/node", name: "bank", salt: () => salt });
   const manifest = { ...restored.manifest, restoredAs: "bank ü-2" };
@@ -154,7 +155,7 @@ test("F11: a read-only directory is refused", {
 test("a disk that refuses to write makes the directory unusable, fresh or not", () => {
   for (const exists of [false, true]) {
     for (const code of ["EROFS", "EACCES", "ENOSPC"]) {
-      const memory = new MemoryDisk();
+      const memory = new TestDisk();
       if (exists) openDataDirectory(memory, { path: "/d", name: "n", salt: () => salt });
       memory.fault = (operation) => (operation === "create" || operation === "make-directory" ? code : null);
       assert.equal(
@@ -166,15 +167,15 @@ test("a disk that refuses to write makes the directory unusable, fresh or not", 
 });
 
 test("F10: a crash at any operation of making or changing the manifest leaves the old or the new one", () => {
-  const work = (memory: MemoryDisk): void => {
+  const work = (memory: TestDisk): void => {
     const directory = openDataDirectory(memory, { path: "/d", name: "n", salt: () => salt, meta: new Uint8Array([1]) });
     directory.markBorn();
     directory.setMeta(new Uint8Array([2]));
   };
-  const rehearsal = new MemoryDisk();
+  const rehearsal = new TestDisk();
   work(rehearsal);
   for (let at = 0; at < rehearsal.operations; at++) {
-    const memory = new MemoryDisk();
+    const memory = new TestDisk();
     memory.fault = (_, __, index) => (index === at ? "crash" : null);
     assert.throws(() => work(memory), SimulatedCrash);
     const known = ((copy) => (copy.kind("/d") === null ? null : readManifest(copy, "/d")))(memory.restart());

@@ -7,7 +7,7 @@ import { describe, test } from "node:test";
 import { crc32 } from "node:zlib";
 import { DiskError, type Disk, type DiskCallback } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 interface Subject {
@@ -21,7 +21,7 @@ const temporary = scratchDirectory("maceken disk ü ");
 const subjects: Record<string, () => Subject> = {
   "real disk": () => ({ disk: new NodeDisk(), root: mkdtempSync(join(temporary, "d")), settle: () => {} }),
   "memory disk": () => {
-    const disk = new MemoryDisk();
+    const disk = new TestDisk();
     disk.makeDirectory("/root");
     return { disk, root: "/root", settle: () => setImmediate(() => disk.settle()) };
   },
@@ -199,7 +199,7 @@ for (const [name, make] of Object.entries(subjects)) {
 }
 
 test("the memory disk loses what no sync covered, and a failed sync covers nothing for ever", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory("/d");
   const file = disk.create("/d/a");
   disk.write(file, 0, bytes("one"), 0, 3);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import {
   AdaptiveSyncPolicy,
   alwaysAsynchronous,
@@ -11,14 +11,14 @@ import {
 } from "#maceken/log/writing/sync-policy.js";
 import { directory, TestNode, Truth } from "./harness.ts";
 
-function newDisk(): MemoryDisk {
-  const disk = new MemoryDisk();
+function newDisk(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   return disk;
 }
 
 /** Works until the end or until the log fails. The harness asserts that nothing is reported durable after a failure. */
-function work(disk: MemoryDisk, truth: Truth, syncPolicy: SyncPolicy): MaceKenError | null {
+function work(disk: TestDisk, truth: Truth, syncPolicy: SyncPolicy): MaceKenError | null {
   let node: TestNode;
   try {
     node = new TestNode(disk, truth, { syncPolicy });

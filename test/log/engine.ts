@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { MirroredDisk, type FileChange } from "#maceken/log/disk/mirrored-disk.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { directory } from "./harness.ts";
 
 interface Sent {
@@ -37,9 +37,9 @@ export class Engine {
   }
 
   /** A machine that has nothing yet takes over. */
-  claim(): { readonly disk: MirroredDisk; readonly memory: MemoryDisk } {
+  claim(): { readonly disk: MirroredDisk; readonly memory: TestDisk } {
     const epoch = ++this.epoch;
-    const memory = new MemoryDisk();
+    const memory = new TestDisk();
     memory.makeDirectory(directory);
     const sizes = [...this.files].map(([name, pieces]): [string, number] => {
       const file = memory.create(`${directory}/${name}`);

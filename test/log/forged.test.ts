@@ -19,12 +19,12 @@ import {
 } from "#maceken/log/format/snapshot-format.js";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { groupsOf, verifyLog } from "#maceken/log/reading/verify.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { codeOf, directory, smallSegments, TestNode, Truth } from "./harness.ts";
 
 const { salt } = smallSegments;
 
-function put(disk: MemoryDisk, name: string, bytes: Uint8Array): void {
+function put(disk: TestDisk, name: string, bytes: Uint8Array): void {
   const path = pathIn(directory, name);
   if (disk.kind(path) !== null) disk.unlink(path);
   const file = disk.create(path);
@@ -38,7 +38,7 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(parts.flatMap((part) => [...part]));
 }
 
-function refusal(disk: MemoryDisk): string {
+function refusal(disk: TestDisk): string {
   try {
     new TestNode(disk);
   } catch (error) {
@@ -49,7 +49,7 @@ function refusal(disk: MemoryDisk): string {
 }
 
 test("F06: pieces of a snapshot that are whole and out of place are refused", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const piece = (index: number, kind: number, payload: Uint8Array, sequence = 1): Uint8Array =>
     joined([pieceHeader(disk, salt, { sequence, index, kind, payloadBytes: payload.length }, payload), payload]);
@@ -76,8 +76,8 @@ test("F06: pieces of a snapshot that are whole and out of place are refused", ()
 });
 
 /** A segment of one group of the harness's turns, and what may be forged behind it. */
-function forgedSegment(...frames: [over: Partial<FrameHeader>, payload: Uint8Array][]): MemoryDisk {
-  const disk = new MemoryDisk();
+function forgedSegment(...frames: [over: Partial<FrameHeader>, payload: Uint8Array][]): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const parts: Uint8Array[] = [];
   for (const [over, payload] of frames) {
@@ -119,7 +119,7 @@ test("F09: a group that is shorter, or another one, when it is read to be copied
     ["short", /longer a moment ago|no more/],
     ["other", /is no more|damaged/],
   ] as const) {
-    class Fickle extends MemoryDisk {
+    class Fickle extends TestDisk {
       reads = 0;
       override read(file: DiskFile, position: number, into: Uint8Array): number {
         const count = super.read(file, position, into);
@@ -142,7 +142,7 @@ test("F09: a group that is shorter, or another one, when it is read to be copied
 });
 
 test("F05: segments that are gone at the second reading are missed", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk);
   for (let i = 0; i < 3; i++) {
@@ -150,7 +150,7 @@ test("F05: segments that are gone at the second reading are missed", () => {
     node.log.flush();
     disk.settle();
   }
-  class Forgetful extends MemoryDisk {
+  class Forgetful extends TestDisk {
     opened = 0;
     override read(file: DiskFile, position: number, into: Uint8Array): number {
       const count = super.read(file, position, into);
@@ -169,7 +169,7 @@ test("F05: segments that are gone at the second reading are missed", () => {
 });
 
 test("F11: a manifest whose checksum is right and that says something else is damaged, or of another format", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const sealed = (body: string): Uint8Array => {
     const bytes = Uint8Array.from(body, (character) => character.charCodeAt(0));
@@ -200,21 +200,21 @@ test("F11: a manifest whose checksum is right and that says something else is da
 });
 
 test("F11: what a crash may leave behind is cleared; strangers are named, however many", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   openDataDirectory(disk, { path: `${directory}/`, name: "a", salt: () => 1 });
   // A probe of a process that died in the middle of it.
   put(disk, "maceken.probe", new Uint8Array(0));
   assert.equal(openDataDirectory(disk, { path: directory, name: "a", salt: () => 2 }).manifest.salt, 1);
   assert.equal(disk.kind(`${directory}/maceken.probe`), null);
-  const foreign = new MemoryDisk();
+  const foreign = new TestDisk();
   foreign.makeDirectory(directory);
   for (const name of ["1", "2", "3", "4"]) put(foreign, name, new Uint8Array(0));
   assert.throws(() => openDataDirectory(foreign, { path: directory, name: "a", salt: () => 1 }), /contains 1, 2, 3, …/);
 });
 
 test("files that only look like the log's are left alone; an empty directory verifies as one", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const { problem, files, lastTurn } = verifyLog(disk, directory, salt);
   assert.deepEqual([problem, files, lastTurn], [null, [], 0]);
@@ -226,7 +226,7 @@ test("files that only look like the log's are left alone; an empty directory ver
 });
 
 test("F08: what cannot be cleared away when there is no room is used again later", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk, undefined, { syncPolicy: alwaysAsynchronous });
   disk.settle();
@@ -265,7 +265,7 @@ test("F08: what cannot be cleared away when there is no room is used again later
 
 test("a large snapshot is synced as it grows; one that fails meanwhile ends, and the log goes on", () => {
   for (const code of [null, "EIO"]) {
-    const disk = new MemoryDisk();
+    const disk = new TestDisk();
     disk.makeDirectory(directory);
     const node = new TestNode(disk, undefined, { syncPolicy: alwaysAsynchronous });
     node.append();
@@ -295,7 +295,7 @@ test("a large snapshot is synced as it grows; one that fails meanwhile ends, and
 });
 
 test("a snapshot goes on after a long text that was written during a sync", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk, undefined, { syncPolicy: alwaysAsynchronous });
   const writer = node.log.beginSnapshot(0);
@@ -307,7 +307,7 @@ test("a snapshot goes on after a long text that was written during a sync", () =
 });
 
 test("appends of a size give their memory back, and a log may be closed twice", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk, undefined, { segmentBytes: 1 << 23, firstSegmentBytes: 1024, sliceBytes: 1 << 22 });
   node.append(9_000_000);

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { beginRecord, endRecord, readRecord, recordFormat, RecordNames } from "#maceken/kernel/records/record.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, TestNode } from "./harness.ts";
 
-function build(snapshot: boolean): MemoryDisk {
-  const disk = new MemoryDisk();
+function build(snapshot: boolean): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk);
   for (let i = 0; i < 5; i++) node.append(10);
@@ -26,7 +26,7 @@ function build(snapshot: boolean): MemoryDisk {
 }
 
 /** The digit of the layout changes, and with it goes what we know of checksums. */
-function changeLayout(disk: MemoryDisk, name: string, by: 1 | -1): void {
+function changeLayout(disk: TestDisk, name: string, by: 1 | -1): void {
   const path = `${directory}/${name}`;
   const [digit, checksum] = [disk.contents(path)[3]!, disk.contents(path)[4]!];
   for (let bit = 0; bit < 8; bit++) {

@@ -9,13 +9,13 @@ import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { followFrom } from "#maceken/log/reading/history-start.js";
 import { groupsOf } from "#maceken/log/reading/verify.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { decodeTurn, directory, smallSegments, TestNode, Truth } from "./harness.ts";
 
 const mebibyte = 2 ** 20;
 
 class Run {
-  readonly disk = new MemoryDisk();
+  readonly disk = new TestDisk();
   node!: TestNode;
 
   constructor(options: Partial<TurnLogOptions>) {

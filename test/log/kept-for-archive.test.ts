@@ -6,17 +6,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { codeOf, directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
-function begin(hold: KeptForArchive): { readonly disk: MemoryDisk; readonly node: TestNode } {
-  const disk = new MemoryDisk();
+function begin(hold: KeptForArchive): { readonly disk: TestDisk; readonly node: TestNode } {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   disk.syncDirectoryNow("");
   return { disk, node: new TestNode(disk, undefined, { archive: hold }) };
 }
 
-function write(disk: MemoryDisk, node: TestNode, turns: number): void {
+function write(disk: TestDisk, node: TestNode, turns: number): void {
   for (let i = 0; i < turns; i++) {
     node.append(90);
     node.log.flush();

@@ -10,11 +10,11 @@ import { copyLiveEntries, filteredAtTurn, type SortedView } from "#maceken/log/r
 import { checkSortedFile } from "#maceken/log/reading/sorted-damage.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
 import { readSortedFile } from "./sorted-reading.ts";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 import { effort, generator, testSeed } from "./harness.ts";
 import { directory, entriesOf, everything, isDamage, keyOf, newDisk, pathOf, put, valueFor } from "./sorted-harness.ts";
 
-function liveIn(disk: MemoryDisk, from: string, { files, deleted, isExpired }: SortedView): SortedEntry[] {
+function liveIn(disk: TestDisk, from: string, { files, deleted, isExpired }: SortedView): SortedEntry[] {
   const reader = new SortedFiles(disk, from, { cacheBytes: 256 * 1024 });
   const entries = [...reader.scan(files, everything, false)].filter(
     ([key, value]) => !deleted.has(key) && !isExpired!(key, value),
@@ -52,7 +52,7 @@ test("the copies show what each state shows, and for one state they have no othe
   }
 });
 
-function flip(disk: MemoryDisk, { number }: SortedFileId, at: number): void {
+function flip(disk: TestDisk, { number }: SortedFileId, at: number): void {
   withFile(disk, pathOf(number), "write", (file) => {
     const byte = new Uint8Array(1);
     disk.read(file, at, byte);

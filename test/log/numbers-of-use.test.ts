@@ -6,7 +6,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { directory, TestNode, Truth } from "./harness.ts";
 
 const options = { syncPolicy: alwaysAsynchronous };
@@ -14,8 +15,8 @@ const options = { syncPolicy: alwaysAsynchronous };
 const later = { ...options, segmentBytes: 2048 };
 
 /** All is proved to be durable; then a run that leaves a segment in reserve, and of whose own words only the page cache has any. */
-function torn(): { disk: MemoryDisk; truth: Truth } {
-  const disk = new MemoryDisk();
+function torn(): { disk: TestDisk; truth: Truth } {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const truth = new Truth();
   const first = new TestNode(disk, truth, options);

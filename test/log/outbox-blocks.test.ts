@@ -6,7 +6,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { openTurnLog, type OpenedLog } from "../lib/open-log.ts";
 import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
@@ -18,20 +19,20 @@ function content(block: number): Uint8Array {
   return new Uint8Array(40 + block * 10).fill(block);
 }
 
-function open(disk: MemoryDisk, onFailed: (error: MaceKenError) => void = () => {}): OpenedLog {
+function open(disk: TestDisk, onFailed: (error: MaceKenError) => void = () => {}): OpenedLog {
   return openTurnLog(disk, { directory, ...smallSegments, onDurable: () => {}, onFailed });
 }
 
-function fresh(): MemoryDisk {
-  const disk = new MemoryDisk();
+function fresh(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   return disk;
 }
 
-const filesOf = (disk: MemoryDisk): string[] => disk.list(directory).filter((name) => name.startsWith("outbox-"));
+const filesOf = (disk: TestDisk): string[] => disk.list(directory).filter((name) => name.startsWith("outbox-"));
 
 /** Blocks 1 to 5; snapshots that name {1, 2}, {2, 3}, {}. */
-function work(disk: MemoryDisk): void {
+function work(disk: TestDisk): void {
   const { log } = open(disk);
   let turn = 0;
   const work = (): void => {
@@ -109,7 +110,7 @@ test("F01: a crash before every operation: what a snapshot names is there, what 
   assert.ok(named > 100, `${named} blocks were needed and found`);
 });
 
-function withBlocks(): MemoryDisk {
+function withBlocks(): TestDisk {
   const disk = fresh();
   const { log } = open(disk);
   log.append(Uint8Array.of(1), 1);

@@ -11,17 +11,18 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
-function newDisk(copiesOnWrite = false): MemoryDisk {
-  const disk = new MemoryDisk();
+function newDisk(copiesOnWrite = false): TestDisk {
+  const disk = new TestDisk();
   disk.copiesOnWrite = copiesOnWrite;
   disk.makeDirectory(directory);
   return disk;
 }
 
-function work(node: TestNode, disk: MemoryDisk, turns: number, filler = 20): void {
+function work(node: TestNode, disk: TestDisk, turns: number, filler = 20): void {
   for (let i = 0; i < turns; i++) {
     node.append(filler);
     node.log.flush();
@@ -203,7 +204,7 @@ test("F08: a start on a full disk that dies before any of its operations changes
   node.log.flush(false);
   const full = disk.restart();
   full.capacityBytes = full.usedBytes + 10;
-  const start = (on: MemoryDisk): void => void new TestNode(on, node.truth.copy()).log.close();
+  const start = (on: TestDisk): void => void new TestNode(on, node.truth.copy()).log.close();
   const rehearsal = full.restart();
   start(rehearsal);
   assert.ok(rehearsal.usedBytes < full.usedBytes, "it made room for itself");

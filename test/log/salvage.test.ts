@@ -10,7 +10,7 @@ import { readWholeFile, withFile } from "#maceken/log/disk/disk.js";
 import { copyLiveEntries } from "#maceken/log/reading/live-entries.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
 import { mergeSortedFiles } from "#maceken/log/sorted/whole-file.js";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 import { directory, idOf, isDamage, keyOf, newDisk, pathOf, put, valueFor } from "./sorted-harness.ts";
 
 const indexes = Array.from({ length: 600 }, (_, index) => index);
@@ -27,7 +27,7 @@ const contents = [
 const model = new Map(contents.toReversed().flat());
 const newKeys = indexes.map((index) => `${keyOf(index)}/new`);
 
-function damaged(harm: (bytes: Uint8Array) => Uint8Array): { disk: MemoryDisk; files: SortedFileId[] } {
+function damaged(harm: (bytes: Uint8Array) => Uint8Array): { disk: TestDisk; files: SortedFileId[] } {
   const disk = newDisk();
   const files = contents.map((each, at) => put(disk, 3 - at, each));
   const bytes = harm(readWholeFile(disk, pathOf(2)));
@@ -42,7 +42,7 @@ const flipAt = (at: number) => (bytes: Uint8Array) => bytes.with(at, bytes.at(at
 const sizeBytes = readWholeFile(damaged((bytes) => bytes).disk, pathOf(2)).length;
 
 /** Returns the keys whose lookup fails. All others must be as in the model, and a scan must show exactly these. */
-function lostKeys(disk: MemoryDisk, from: string, files: readonly SortedFileId[], keys = indexes.map(keyOf)): string[] {
+function lostKeys(disk: TestDisk, from: string, files: readonly SortedFileId[], keys = indexes.map(keyOf)): string[] {
   const reader = new SortedFiles(disk, from, { cacheBytes: 256 * 1024 });
   const scanned = new Map(reader.scan(files, { from: "", below: lostMarks.from }, false));
   const lost = keys.filter((key) => {
@@ -60,7 +60,7 @@ function lostKeys(disk: MemoryDisk, from: string, files: readonly SortedFileId[]
   return lost;
 }
 
-function copied(disk: MemoryDisk, files: readonly SortedFileId[]): string {
+function copied(disk: TestDisk, files: readonly SortedFileId[]): string {
   disk.makeDirectory("/copy");
   const views = [{ files, deleted: new Set<string>() }];
   copyLiveEntries(disk, { from: directory, to: "/copy", views, turn: 1, onRead() {}, onLost() {} });

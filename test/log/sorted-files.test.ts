@@ -10,7 +10,7 @@ import { blockChecksum, footerBytes } from "#maceken/log/sorted/file-format.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
 import { mergeSortedFiles, peekSortedFile, requireSortedFiles } from "#maceken/log/sorted/whole-file.js";
 import { readSortedFile, readSortedFileId, verifySortedFile } from "./sorted-reading.ts";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 import { Random } from "../lib/random.ts";
 import {
   directory,
@@ -28,7 +28,7 @@ import {
 
 const effort = Number(process.env.MACEKEN_EFFORT ?? 1);
 const units = ["\0", "a", "b", "\x7f", "\x80", "\u07ff", "\u0800", "\ud800", "\udc00", "\ue000", "\uffff"];
-const countOf = (disk: MemoryDisk, operation: "read" | "open" | "close"): number => disk.counts.get(operation) ?? 0;
+const countOf = (disk: TestDisk, operation: "read" | "open" | "close"): number => disk.counts.get(operation) ?? 0;
 
 function randomKey(random: Random): string {
   if (random.chance(70)) return keyOf(random.below(1500));

@@ -3,13 +3,13 @@ import type { MaceKenError } from "#maceken/base/error.js";
 import type { KeyRange, SortedEntry, SortedFileId } from "#maceken/base/sorted-files.js";
 import { sortedName } from "#maceken/log/disk/file-names.js";
 import { writeSortedFile } from "#maceken/log/sorted/whole-file.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 
 export const directory = "/data";
 export const everything: KeyRange = { from: "", below: "\uffff".repeat(20) };
 
-export function newDisk(): MemoryDisk {
-  const disk = new MemoryDisk();
+export function newDisk(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   return disk;
 }
@@ -33,7 +33,7 @@ export function entriesOf(from: number, below: number, valueBytes?: number): Sor
   ]);
 }
 
-export function put(disk: MemoryDisk, number: number, entries: Iterable<SortedEntry>): SortedFileId {
+export function put(disk: TestDisk, number: number, entries: Iterable<SortedEntry>): SortedFileId {
   const sorted = [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
   writeSortedFile(disk, directory, idOf(number), sorted);
   return idOf(number);

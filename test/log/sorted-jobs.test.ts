@@ -14,12 +14,12 @@ import { listLogFiles } from "#maceken/log/disk/file-names.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
 import { readSortedFile, verifySortedFile } from "./sorted-reading.ts";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../lib/test-disk.ts";
 import { openTurnLog } from "../lib/open-log.ts";
 import { directory, entriesOf, idOf, isDamage, keyOf, newDisk, pathOf, put } from "./sorted-harness.ts";
 
 class Rig {
-  readonly disk: MemoryDisk;
+  readonly disk: TestDisk;
   readonly driver: Driver;
   readonly inputs: KernelInput[] = [];
   readonly failures: unknown[] = [];

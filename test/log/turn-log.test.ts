@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
 import { directory, readAll, smallSegments, TestNode, encodeTurn } from "./harness.ts";
 import { openTurnLog } from "../lib/open-log.ts";
 
-function newDisk(): MemoryDisk {
-  const disk = new MemoryDisk();
+function newDisk(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   return disk;
 }

@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
 import { groupsOf, verifyLog } from "#maceken/log/reading/verify.js";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { decodeTurn, directory, smallSegments, TestNode } from "./harness.ts";
 
-function build(): { disk: MemoryDisk; node: TestNode } {
-  const disk = new MemoryDisk();
+function build(): { disk: TestDisk; node: TestNode } {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk, undefined, { syncPolicy: alwaysAsynchronous });
   for (let i = 0; i < 30; i++) {
@@ -82,7 +82,7 @@ test("groupsOf walks groups and marks with their offsets", () => {
 });
 
 test("a reader passes over what the snapshot stands for in the group that was pending when it began", () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk, undefined, { syncPolicy: alwaysAsynchronous });
   node.append();
@@ -122,7 +122,7 @@ test("a directory whose files come and go while it is read is sound at every mom
     const moving = new Proxy(before, {
       get: (_, name) => {
         const target = operations > change ? after : before;
-        const value = target[name as keyof MemoryDisk] as unknown;
+        const value = target[name as keyof TestDisk] as unknown;
         if (typeof value !== "function") return value;
         return (...args: unknown[]): unknown => {
           operations++;

@@ -13,7 +13,8 @@ import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
 import { kernelWithoutApp } from "#maceken/observe/log/read-directory.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../lib/test-disk.ts";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { sample } from "../lib/sample.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -23,8 +24,8 @@ const folder = scratchDirectory("stopped");
 const released = unpackData(releases()[0].path("data"), join(folder, "data"));
 const directory = "/data";
 
-function diskWithLog(): MemoryDisk {
-  const disk = new MemoryDisk();
+function diskWithLog(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory(directory);
   for (const name of readdirSync(released)) {
     const bytes = readFileSync(join(released, name));
@@ -38,7 +39,7 @@ function diskWithLog(): MemoryDisk {
 }
 
 /** `crashed`: the process has ended in the background. */
-function running(disk: MemoryDisk, crashed: (error: unknown) => void = () => {}): MemoryDisk {
+function running(disk: TestDisk, crashed: (error: unknown) => void = () => {}): TestDisk {
   disk.schedule = (complete) =>
     void setImmediate(() => {
       try {
@@ -50,9 +51,9 @@ function running(disk: MemoryDisk, crashed: (error: unknown) => void = () => {})
   return disk;
 }
 
-const open = (disk: MemoryDisk): StoppedNode => new StoppedNode({ directory, disk, release: async () => {} });
+const open = (disk: TestDisk): StoppedNode => new StoppedNode({ directory, disk, release: async () => {} });
 
-function load(disk: MemoryDisk): { readonly kernel: Kernel; readonly recorded: object } {
+function load(disk: TestDisk): { readonly kernel: Kernel; readonly recorded: object } {
   const manifest = readManifest(disk, directory)!;
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);

@@ -74,7 +74,12 @@ export function findLeftovers({ name, kernel, disk }: SimulatedMachine, secret: 
   for (const [key] of state.sorted === undefined ? [] : executor.sleepers.store.scan({ from: "", below: "\uffff" }))
     found.push({ rule: "13: something is left in the sorted files", detail: `${name}: ${JSON.stringify(key)}` });
   for (const file of disk.list(dataPath).filter((each) => /^(snapshot|sorted)/.test(each))) {
-    const text = Buffer.from(disk.contents(`${dataPath}/${file}`)).toString("latin1");
+    // Reading a copy takes no simulated time, and meets no faults.
+    const copy = disk.restart();
+    const opened = copy.open(`${dataPath}/${file}`, "read");
+    const bytes = Buffer.alloc(copy.size(opened));
+    copy.read(opened, 0, bytes);
+    const text = bytes.toString("latin1");
     const at = text.indexOf(`${secret}-`);
     if (at >= 0)
       found.push({

@@ -48,19 +48,6 @@ export class FileImage {
     this.#bytes.fill(0, size, this.#written);
     this.#written = size;
   }
-
-  flipBit(bit: number): void {
-    const at = bit >> 3;
-    if (at >= this.size) return;
-    if (at >= this.#written) this.#grow(at + 1);
-    this.#bytes[at]! ^= 1 << (bit & 7);
-  }
-
-  contents(): Uint8Array {
-    const contents = new Uint8Array(this.size);
-    this.read(0, contents);
-    return contents;
-  }
 }
 
 const none = new Uint8Array(0);

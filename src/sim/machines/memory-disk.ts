@@ -6,7 +6,7 @@
  * process has died. The operations of a failed sync stay uncovered for good: later syncs succeed without them, as on
  * Linux.
  *
- * Any operation can be made to fail or to be the last. The disk itself uses no randomness and no real time.
+ * Any operation can be made to fail. The disk itself uses no randomness and no real time.
  */
 import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../log/disk/crc32.ts";
@@ -36,7 +36,7 @@ export class SimulatedCrash extends Error {
   override readonly name = "SimulatedCrash";
 }
 
-/** An error code, or "crash"; null for no fault. */
+/** An error code, or null for no fault. */
 export type Fault = string | null;
 
 class MemoryFile implements DiskFile {
@@ -71,13 +71,9 @@ function errorOf(work: () => unknown): DiskError | null {
 }
 
 export class MemoryDisk implements Disk {
-  /** Called before every operation. `index` counts them from 0. */
-  fault: ((operation: DiskOperation, path: string, index: number) => Fault) | null = null;
-  /** How long each sync takes on this disk's clock. */
-  syncTakesMs = 0.2;
-  timeMs = 0;
-  /** Replaces the disk's own clock, which only syncs advance. */
-  clock: (() => number) | null = null;
+  /** Called before every operation. */
+  faultOf: (operation: DiskOperation, path: string) => Fault = () => null;
+  nowMs: () => number = () => 0;
   /** Called for each sync that blocks the process. */
   onBlockingSync: () => void = () => {};
   capacityBytes = Infinity;
@@ -85,39 +81,18 @@ export class MemoryDisk implements Disk {
   copiesOnWrite = false;
   /** Returns whether a file that is being created will never be read. Only the size of such a file is kept. */
   isUnread: (path: string) => boolean = () => false;
-  operations = 0;
-  readonly counts = new Map<DiskOperation, number>();
-  /**
-   * Receives the completions of background operations. By default they go to a queue that `step` and `settle` empty.
-   */
-  schedule: (complete: () => void) => void = (complete) => this.#queue.push(complete);
+  /** Receives the completions of background operations. */
+  schedule: (complete: () => void) => void = (complete) => queueMicrotask(complete);
   /** Like `schedule`, for reads. */
   scheduleRead: (complete: () => void) => void = (complete) => this.schedule(complete);
-  readonly #queue: (() => void)[] = [];
   #unsynced: UnsyncedOperation[] = [];
   readonly #directories = new Map<string, Directory>([["", { cache: new Map(), durable: new Map() }]]);
-  #dead = false;
-
-  // Time and completions
+  /** The process has died, so its reads and syncs never complete. */
+  protected isDead = false;
 
   /** Turns take no time here, so the process is idle all the time. */
   idleMs(): number {
     return this.nowMs();
-  }
-
-  nowMs(): number {
-    return this.clock?.() ?? this.timeMs;
-  }
-
-  /** Completes the oldest background operation. Returns false if there is none. */
-  step(): boolean {
-    const complete = this.#queue.shift();
-    complete?.();
-    return complete !== undefined;
-  }
-
-  settle(): void {
-    while (this.step());
   }
 
   // Crashes
@@ -130,7 +105,7 @@ export class MemoryDisk implements Disk {
    * Returns the disk after a power loss. `keep` decides what survives of each unsynced operation. This object does not
    * change.
    */
-  crash(keep: (operation: UnsyncedOperation, index: number) => Kept): MemoryDisk {
+  crash(keep: (operation: UnsyncedOperation, index: number) => Kept): this {
     const copyInode = (inode: Inode): Inode => ({ cache: inode.durable.copy(), durable: new FileImage() });
     const copy = this.#copy(copyInode, (directory) => directory.durable);
     this.#unsynced.forEach((operation, index) =>
@@ -145,7 +120,7 @@ export class MemoryDisk implements Disk {
    * Returns the disk as the next process finds it if only the process has died: the cache is still there, and still not
    * durable.
    */
-  restart(): MemoryDisk {
+  restart(): this {
     const copyInode = (inode: Inode): Inode => ({ cache: inode.cache.copy(), durable: inode.durable.copy() });
     const copy = this.#copy(copyInode, (directory) => directory.cache);
     for (const [path, directory] of this.#directories) {
@@ -156,21 +131,11 @@ export class MemoryDisk implements Disk {
     return copy.disk;
   }
 
-  /** Flips one bit, on the medium and in the cache. */
-  flipBit(path: string, bit: number): void {
-    const inode = this.#inode("open", path);
-    for (const image of [inode.cache, inode.durable]) image.flipBit(bit);
-  }
-
-  contents(path: string): Uint8Array {
-    return this.#inode("open", path).cache.contents();
-  }
-
   // The port
 
   open(path: string, mode: "read" | "write"): DiskFile {
     this.#begin("open", path);
-    return new MemoryFile(path, this.#inode("open", path), mode === "write");
+    return new MemoryFile(path, this.inodeAt(path), mode === "write");
   }
 
   create(path: string): DiskFile {
@@ -196,7 +161,7 @@ export class MemoryDisk implements Disk {
   /** The read happens at its completion, so a file that is closed too early fails an assertion. */
   readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void {
     this.scheduleRead(() => {
-      if (this.#dead) return;
+      if (this.isDead) return;
       let count = 0;
       const error = errorOf(() => {
         count = this.read(file, position, into);
@@ -325,14 +290,7 @@ export class MemoryDisk implements Disk {
   // Inside
 
   #begin(operation: DiskOperation, path: string): void {
-    if (this.#dead) throw new SimulatedCrash("the process is dead");
-    const index = this.operations++;
-    this.counts.set(operation, (this.counts.get(operation) ?? 0) + 1);
-    const fault = this.fault?.(operation, path, index) ?? null;
-    if (fault === "crash") {
-      this.#dead = true;
-      throw new SimulatedCrash(`before operation ${index}, ${operation} of ${path}`);
-    }
+    const fault = this.faultOf(operation, path);
     if (fault !== null) throw new DiskError(fault, operation, path);
   }
 
@@ -341,22 +299,20 @@ export class MemoryDisk implements Disk {
     const error = errorOf(() => this.#begin(operation, path));
     const covered = this.#unsynced.filter(covers);
     this.schedule(() => {
-      if (this.#dead) return;
-      this.timeMs += this.syncTakesMs;
-      this.#synced(covered, error);
+      if (this.isDead) return;
+      this.synced(covered, error);
       callback(error);
     });
   }
 
   #blocking(operation: DiskOperation, path: string, covers: Covers): void {
     const error = errorOf(() => this.#begin(operation, path));
-    this.timeMs += this.syncTakesMs;
     this.onBlockingSync();
-    this.#synced(this.#unsynced.filter(covers), error);
+    this.synced(this.#unsynced.filter(covers), error);
     if (error !== null) throw error;
   }
 
-  #synced(covered: UnsyncedOperation[], error: DiskError | null): void {
+  protected synced(covered: UnsyncedOperation[], error: DiskError | null): void {
     if (error !== null) {
       for (const operation of covered) operation.abandoned = true;
       return;
@@ -388,9 +344,7 @@ export class MemoryDisk implements Disk {
   }
 
   #copy(copyInode: (inode: Inode) => Inode, entriesOf: (directory: Directory) => Map<string, Inode>) {
-    const disk = new MemoryDisk();
-    disk.syncTakesMs = this.syncTakesMs;
-    disk.timeMs = this.timeMs;
+    const disk = this.emptyCopy();
     disk.capacityBytes = this.capacityBytes;
     disk.copiesOnWrite = this.copiesOnWrite;
     const inodes = new Map<Inode, Inode>();
@@ -401,6 +355,10 @@ export class MemoryDisk implements Disk {
     }
     for (const operation of this.#unsynced) inodeOf(operation.inode);
     return { disk, inodeOf, inodes };
+  }
+
+  protected emptyCopy(): this {
+    return new (this.constructor as new () => this)();
   }
 
   #file(operation: DiskOperation, file: DiskFile): MemoryFile {
@@ -414,10 +372,10 @@ export class MemoryDisk implements Disk {
     return file;
   }
 
-  #inode(operation: DiskOperation, path: string): Inode {
-    const [directory, name] = this.#split(operation, path);
+  protected inodeAt(path: string): Inode {
+    const [directory, name] = this.#split("open", path);
     const inode = this.#directories.get(directory)!.cache.get(name);
-    if (inode === undefined) throw new DiskError(this.#directories.has(path) ? "EISDIR" : "ENOENT", operation, path);
+    if (inode === undefined) throw new DiskError(this.#directories.has(path) ? "EISDIR" : "ENOENT", "open", path);
     return inode;
   }
 

@@ -339,8 +339,8 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
    */
   protected attachDisk(): void {
     const { disk, diskFaults, timeline } = this.#ports;
-    disk.clock = () => this.#nowMs;
-    disk.fault = (operation) => {
+    disk.nowMs = () => this.#nowMs;
+    disk.faultOf = (operation) => {
       // A turn only reads, so dying in it is like dying before it. The executor would take the crash for an error of the handler.
       if (runningHeap() === undefined) this.boundary();
       return diskFaults.fault(operation);

@@ -13,7 +13,8 @@ import { examineTurnLog, type ExaminedLog, anchorOf } from "#maceken/log/reading
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
-import { MemoryDisk, type Fault } from "#maceken/sim/machines/memory-disk.js";
+import type { Fault } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../test-disk.ts";
 import type { DiskOutcome } from "./simulated-node.ts";
 import { directory } from "./sorted-storage.ts";
 import { groupsOf } from "#maceken/log/reading/verify.js";
@@ -45,7 +46,7 @@ export interface LogEvents {
 }
 
 export class LoggedDisk {
-  disk: MemoryDisk;
+  disk: TestDisk;
   /** Undefined while the process is dead, or is still reading its disk. */
   log: TurnLog | undefined;
   /** The last turn that was ever reported durable, also in earlier runs of the process. */
@@ -70,12 +71,12 @@ export class LoggedDisk {
 
   constructor(sizes: LogSizes) {
     this.#sizes = sizes;
-    this.disk = new MemoryDisk();
+    this.disk = new TestDisk();
     this.disk.makeDirectory(directory);
     this.#attach(this.disk);
   }
 
-  #attach(disk: MemoryDisk): void {
+  #attach(disk: TestDisk): void {
     this.disk = disk;
     this.#completions = [];
     disk.fault = (operation, path) => {

@@ -5,7 +5,7 @@
 import { SortedEffects } from "#maceken/driver/sorted-effects.js";
 import type { Scheduler } from "#maceken/driver/ports.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../test-disk.ts";
 import type { LoggedDisk } from "./logged-disk.ts";
 import {
   cacheBytes,
@@ -27,7 +27,7 @@ export class LoggedSortedFiles implements SortedStorage {
     logged.createManifest(nodeName);
   }
 
-  get disk(): MemoryDisk {
+  get disk(): TestDisk {
     return this.#logged.disk;
   }
 

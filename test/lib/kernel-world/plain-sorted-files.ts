@@ -8,7 +8,7 @@ import { NotCached, type SortedFileSize, type SortedRead, type SortedReader } fr
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
 import { mergeSortedFiles, writeSortedFile } from "#maceken/log/sorted/whole-file.js";
-import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { TestDisk } from "../test-disk.ts";
 import {
   cacheBytes,
   directory,
@@ -20,7 +20,7 @@ import {
 } from "./sorted-storage.ts";
 
 export class PlainSortedFiles implements SortedStorage {
-  readonly disk = new MemoryDisk();
+  readonly disk = new TestDisk();
   /** While this is set, new files and prefetches are not reported. `reportHeld` does that afterwards. */
   isBusy = false;
   isFull = false;

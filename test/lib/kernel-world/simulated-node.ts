@@ -14,7 +14,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
 import type { SimulatedSpare, SpareOptions } from "./simulated-spare.ts";
 import type { SortedStorage } from "./sorted-storage.ts";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../test-disk.ts";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
@@ -145,7 +145,7 @@ export interface DiskCopy {
  * How many of the appended, unsynced records survive a crash, in order. With a turn log it also says what happens to
  * the disk: "all" keeps all operations, and with "process" only the process dies.
  */
-export type DiskOutcome = "none" | "all" | "first" | "process" | number | ((disk: MemoryDisk) => MemoryDisk);
+export type DiskOutcome = "none" | "all" | "first" | "process" | number | ((disk: TestDisk) => TestDisk);
 
 export function durableTurn({ durable, snapshot, options: { logged } }: SimulatedNode): number {
   if (logged !== undefined) return logged.durableTurn;

@@ -3,7 +3,7 @@ import type { SortedReader } from "#maceken/base/sorted-files.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { listLogFiles, sortedName } from "#maceken/log/disk/file-names.js";
-import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { TestDisk } from "../test-disk.ts";
 
 /** The data directory on every disk of the world. */
 export const directory = "/data";
@@ -21,7 +21,7 @@ export interface SortedStoragePorts {
 
 export interface SortedStorage {
   /** The disk that has the files now. */
-  readonly disk: MemoryDisk;
+  readonly disk: TestDisk;
   /** The reader of the present process. */
   readonly reader: SortedReader;
   /** While this is set, a read that may defer does so until it has been prefetched. */
@@ -39,6 +39,6 @@ export function sortedPath(number: number): string {
   return `${directory}/${sortedName(number)}`;
 }
 
-export function sortedFileNumbers(disk: MemoryDisk): number[] {
+export function sortedFileNumbers(disk: TestDisk): number[] {
   return listLogFiles(disk, directory).sorted.map(({ number }) => number);
 }
