@@ -222,11 +222,8 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
   #know(node: string) {
     if (node === nodeOf(this.#own) || this.neighbours.has(node) || this.passive.has(node)) return;
     this.passive.add(node);
-    if (this.passive.size > this.#options.passive)
-      for (const oldest of this.passive) {
-        this.passive.delete(oldest);
-        return;
-      }
+    const [oldest] = this.passive;
+    if (this.passive.size > this.#options.passive) this.passive.delete(oldest!);
   }
 
   #onPeriod() {

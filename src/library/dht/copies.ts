@@ -78,12 +78,7 @@ export abstract class Copies extends Service implements CopyApi {
   }
 
   protected partition(index: number): Partition {
-    let partition = this.partitions.get(index);
-    if (partition === undefined) {
-      partition = new Partition(index, this.placeOf(index));
-      this.partitions.set(index, partition);
-    }
-    return partition;
+    return this.partitions.getOrInsertComputed(index, () => new Partition(index, this.placeOf(index)));
   }
 
   /**

@@ -387,12 +387,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
   /** A transaction is named `coordinator/number`. Returns the known outcomes of that coordinator, and the number. */
   #endingsOf(transaction: string): [Map<number, Ending>, number] {
     const [coordinator, number] = transaction.split("/") as [string, string];
-    let endings = this.#endings.get(coordinator);
-    if (endings === undefined) {
-      endings = new Map();
-      this.#endings.set(coordinator, endings);
-    }
-    return [endings, Number(number)];
+    return [this.#endings.getOrInsertComputed(coordinator, () => new Map()), Number(number)];
   }
 
   // ---- without the coordinator

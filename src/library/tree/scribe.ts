@@ -170,12 +170,8 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
 
   /** Sends a message to all members, wherever they are. The sender need not be one. */
   multicast(name: string, message: unknown) {
-    let outgoing = this.#outgoing.get(name);
-    const isBusy = outgoing !== undefined;
-    if (outgoing === undefined) {
-      outgoing = { messages: [], nextTry: null };
-      this.#outgoing.set(name, outgoing);
-    }
+    const isBusy = this.#outgoing.has(name);
+    const outgoing = this.#outgoing.getOrInsert(name, { messages: [], nextTry: null });
     outgoing.messages.push({ from: this.#overlay.own, number: ++this.#sent, message });
     if (!isBusy) this.#send(name);
   }
@@ -191,12 +187,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
   }
 
   #group(name: string): Group {
-    let group = this.groups.get(name);
-    if (group === undefined) {
-      group = new Group(name);
-      this.groups.set(name, group);
-    }
-    return group;
+    return this.groups.getOrInsertComputed(name, () => new Group(name));
   }
 
   // ---- searching for a parent
