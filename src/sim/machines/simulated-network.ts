@@ -8,8 +8,7 @@
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import { between, chance } from "../time/choices.ts";
-import type { EventOwner } from "../time/event-queue.ts";
-import type { Timeline } from "../time/timeline.ts";
+import type { Timeline, EventOwner } from "../time/timeline.ts";
 import type { Names, Peering } from "../../kernel/contract/kernel-options.ts";
 
 /** The properties of the way from one node to another. */

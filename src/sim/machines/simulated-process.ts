@@ -24,13 +24,12 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import type { DiskFaults } from "./disk-faults.ts";
-import type { EventOwner, WorldEvent } from "../time/event-queue.ts";
 import { KernelTap, type TapListener } from "./kernel-tap.ts";
 import { SimulatedCrash, type MemoryDisk } from "./memory-disk.ts";
 import type { SimulatedClock } from "../time/simulated-clock.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedTransport, type TransportOwner } from "./simulated-transport.ts";
-import type { Timeline } from "../time/timeline.ts";
+import type { Timeline, EventOwner, WorldEvent } from "../time/timeline.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 
 /** Where each simulated node has its data directory. */

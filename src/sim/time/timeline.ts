@@ -3,7 +3,7 @@
  * nodes are in simulated-clock.ts. All parts of a world also get their choices here, and write to its trace.
  */
 import type { ChoiceSource } from "./choices.ts";
-import { EventQueue, type EventOwner, type WorldEvent } from "./event-queue.ts";
+import { DueHeap } from "../../base/collections/due-heap.ts";
 
 /**
  * Something that happened in a simulated world.
@@ -18,6 +18,23 @@ export interface TraceLine {
   readonly what: string;
 }
 
+export interface WorldEvent {
+  dueAt: number;
+  /** Events of the same time happen in the order of these numbers, which is the order in which they were queued. */
+  order: number;
+  /** The owner. An event of a process that has died does not happen. */
+  readonly process: EventOwner | undefined;
+  readonly action: () => void;
+  /** Set to true to cancel the event. */
+  cancelled: boolean;
+}
+
+export interface EventOwner {
+  readonly isDead: boolean;
+  /** No event of this owner happens before this time. */
+  readonly busyUntilMs: number;
+}
+
 export class Timeline {
   nowMs = 0;
   events = 0;
@@ -27,7 +44,8 @@ export class Timeline {
   readonly hash = new TraceHash();
   /** Undefined if nobody reads the trace. Then no lines are made. */
   readonly trace: ((line: TraceLine) => void) | undefined;
-  readonly #queue = new EventQueue();
+  readonly #queue = new DueHeap<WorldEvent>((a, b) => (a.dueAt === b.dueAt ? a.order < b.order : a.dueAt < b.dueAt));
+  #lastOrder = 0;
 
   constructor(choices: ChoiceSource, trace?: (line: TraceLine) => void) {
     this.choices = choices;
@@ -39,11 +57,14 @@ export class Timeline {
   }
 
   after(delayMs: number, process: EventOwner | undefined, action: () => void): WorldEvent {
-    return this.#queue.add(this.nowMs + Math.max(0, delayMs), process, action);
+    const dueAt = this.nowMs + Math.max(0, delayMs);
+    const event = { dueAt, order: ++this.#lastOrder, process, action, cancelled: false };
+    this.#queue.add(event);
+    return event;
   }
 
   get nextAtMs(): number {
-    return this.#queue.nextAtMs;
+    return this.#queue.dueAt;
   }
 
   /**
@@ -52,17 +73,17 @@ export class Timeline {
   step(untilMs: number): boolean {
     const queue = this.#queue;
     for (;;) {
-      const atMs = queue.nextAtMs;
+      const atMs = queue.dueAt;
       if (atMs > untilMs) {
         this.nowMs = untilMs;
         return false;
       }
-      const event = queue.take();
+      const event = queue.shift();
       if (event === undefined) return false;
       const { process } = event;
       if (event.cancelled || process?.isDead === true) continue;
       if (process !== undefined && process.busyUntilMs > atMs) {
-        queue.postpone(event, process.busyUntilMs);
+        queue.add(Object.assign(event, { dueAt: process.busyUntilMs, order: ++this.#lastOrder }));
         continue;
       }
       this.nowMs = atMs;
