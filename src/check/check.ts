@@ -9,14 +9,14 @@ import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
-import type { WalkOptions } from "./search/walks.ts";
+import type { WalkOptions } from "./search/walk-options.ts";
 import type { FailedMessage } from "../sim/judges/failed-calls.ts";
 import type { LossKind } from "./world/loss-kind.ts";
 
 export type { PropertyViolation, SentMessage, TraceStep } from "./trace/counterexample.ts";
 export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
 export type { FailedMessage } from "../sim/judges/failed-calls.ts";
-export type { WalkOptions } from "./search/walks.ts";
+export type { WalkOptions } from "./search/walk-options.ts";
 export type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-plan.ts";
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";

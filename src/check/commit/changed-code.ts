@@ -126,9 +126,9 @@ export class ChangedCode {
             return unit(title, names, member, [`${owner}.upgraded`]);
           }),
         );
-      const declarations = (program["body"] as Node[]).flatMap(declaredBy).map(([name, node]) => {
-        return unit(name, [name], node, node.type === "ImportDefaultSpecifier" ? ["default"] : []);
-      });
+      const declarations = (program["body"] as Node[])
+        .flatMap(declaredBy)
+        .map(([name, node]) => unit(name, [name], node, node.type === "ImportDefaultSpecifier" ? ["default"] : []));
       return [...members, ...declarations];
     });
   }

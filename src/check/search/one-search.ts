@@ -15,7 +15,8 @@ import { EveryState } from "./every-state.ts";
 import { endlessTimers, type WorldGrowth, growthAfter } from "./growth.ts";
 import type { SearchWatch } from "./search-watch.ts";
 import { type Found, walkAlike, actionsOn } from "./trace-walk.ts";
-import { type WalkOptions, Walks } from "./walks.ts";
+import { Walks } from "./walks.ts";
+import type { WalkOptions } from "./walk-options.ts";
 
 /**
  * After this many states, or this many visits to objects of nodes (`work`), the search first checks whether the world

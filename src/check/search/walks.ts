@@ -22,21 +22,7 @@ import { shorterWalk } from "./shorter-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
 import type { SearchFigures } from "./breadth-first.ts";
-
-/**
- * The option `walk` of `check`.
- * @group Supporting types
- */
-export interface WalkOptions {
-  /** The number of steps of all walks together. */
-  readonly steps: number;
-  /** The same seed gives the same walks. */
-  readonly seed: number;
-  /** The maximum number of steps in one walk. Default 1,000. */
-  readonly maxSteps?: number | undefined;
-  /** Whether the trace of a violation is made shorter. Default true. */
-  readonly shrink?: boolean | undefined;
-}
+import type { WalkOptions } from "./walk-options.ts";
 
 /** This many steps are taken between two checks of the time limit. */
 const sliceSteps = 200;
@@ -112,7 +98,7 @@ export class Walks {
   readonly #choose: Choose;
   readonly #successors: Successors;
   /** The number of walks, of the steps of all of them, and of the steps of the longest one. */
-  readonly #counts = { walks: 0, steps: 0, longest: 0 };
+  readonly #counts = { walks: 0, steps: 0, maxDepth: 0 };
   /** The last state of the current walk. */
   readonly #state: Int32Array;
   /** The choices made in the current walk, with which it can be repeated. */
@@ -174,7 +160,7 @@ export class Walks {
     }
     this.#taken++;
     this.#counts.steps++;
-    this.#counts.longest = Math.max(this.#counts.longest, this.#taken);
+    this.#counts.maxDepth = Math.max(this.#counts.maxDepth, this.#taken);
     this.#judgeState(judge?.(this.#state));
   }
 
@@ -250,7 +236,7 @@ export class Walks {
   }
 
   figures(): SearchFigures {
-    return { states: 0, transitions: this.#counts.steps, depth: this.#counts.longest, waiting: 0, bytesPerState: 0 };
+    return { states: 0, transitions: this.#counts.steps, depth: this.#counts.maxDepth, waiting: 0, bytesPerState: 0 };
   }
 
   found(): Found | undefined {

@@ -69,12 +69,7 @@ export class Symmetry implements ModelSymmetry {
     for (const { positions, next } of all)
       for (const partners of this.proof.partners) {
         const after = positions.map((position) => partners.positions[position]!);
-        const key = keyOf(after);
-        if (!numbers.has(key)) {
-          numbers.set(key, all.length);
-          all.push({ positions: after, next: [] });
-        }
-        next.push(numbers.get(key)!);
+        next.push(numbers.getOrInsertComputed(keyOf(after), () => all.push({ positions: after, next: [] }) - 1));
         if (all.length > maxExchanges)
           throw invalidWorld(`the members of \`symmetric\` can be swapped in more than ${maxExchanges} ways`, {
             remedy: "Name fewer of them.",

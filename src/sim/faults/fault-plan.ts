@@ -245,21 +245,12 @@ export function endOfFault(fault: PlannedFault): number {
 
 /** As text for people: `power loss at bank`. */
 export function formatFault(fault: PlannedFault): string {
-  const where =
-    "node" in fault
-      ? ` at ${fault.node}`
-      : "from" in fault
-        ? ` from ${fault.from} to ${fault.to}`
-        : "group" in fault
-          ? ` around ${fault.group.join(", ")}`
-          : "";
-  const how =
-    "outcome" in fault
-      ? `, keeping ${fault.outcome}`
-      : "ms" in fault
-        ? ` for ${Math.round(fault.ms)} ms`
-        : "byMs" in fault
-          ? ` by ${fault.byMs} ms`
-          : "";
-  return `${fault.kind}${where}${how}`;
+  const words: string[] = [fault.kind];
+  if ("node" in fault) words.push(` at ${fault.node}`);
+  else if ("from" in fault) words.push(` from ${fault.from} to ${fault.to}`);
+  else if ("group" in fault) words.push(` around ${fault.group.join(", ")}`);
+  if ("outcome" in fault) words.push(`, keeping ${fault.outcome}`);
+  else if ("ms" in fault) words.push(` for ${Math.round(fault.ms)} ms`);
+  else if ("byMs" in fault) words.push(` by ${fault.byMs} ms`);
+  return words.join("");
 }

@@ -149,8 +149,7 @@ function fingerprintOf(root: object): { readonly hash: string; readonly values: 
     if (typeof value !== "object" || value === null) return `${typeof value} ${String(value)}`;
     const address = refAddress(value);
     if (address !== undefined) return address;
-    if (!numbers.has(value)) numbers.set(value, numbers.size);
-    return `@${numbers.get(value)}`;
+    return `@${numbers.getOrInsert(value, numbers.size)}`;
   };
   let values = 0;
   // The loop also visits the objects that it adds.
