@@ -74,13 +74,14 @@ class SecondTalker extends Talker {
   }
 }
 
-export const cartsOf = (version: number) =>
-  app({ version })
+type FailureRule = { readonly failure?: "answer" };
+
+export const cartsOf = (version: number, options: FailureRule = {}) =>
+  app({ version, ...options })
     .keyed("talkers/:key", (version === 1 ? FirstTalker : SecondTalker) as new (key: string) => Talker, {
       wasUnnamed: true,
     })
     .service("list", () => new Talker(version));
-const shop = app({ version: 1 }).service("desk", () => new Talker(1));
 
 function nothingIsWrong(view: WorldView): true | string {
   for (const address of addresses) {
@@ -98,12 +99,13 @@ function allIsHeard(view: WorldView): boolean {
   );
 }
 
-export function talkers(parts = 4): WorldDefinition {
+export function talkers(parts = 4, options: FailureRule = {}): WorldDefinition {
+  const shop = app({ version: 1, ...options }).service("desk", () => new Talker(1));
   const at = (number: number): Address => addresses[number % addresses.length]!;
   const calls = (first: number, stride: number) =>
     addresses.map((_, n) => call<Talker>(at(first + n)).talk([at(first + n + stride), at(first + 2 * n), at(n + 6)]));
   return world({
-    nodes: { carts: { app: cartsOf(1), parts }, shop },
+    nodes: { carts: { app: cartsOf(1, options), parts }, shop },
     clients: { one: calls(0, 1), two: calls(3, 3), three: calls(6, 5) },
     properties: [
       always("each message comes once, in order, and from its sender", nothingIsWrong),

@@ -45,7 +45,8 @@ test("the same seed gives the same run, and only parts move", async () => {
 });
 
 test("a part that departs or loses data breaks no promise", async () => {
-  const { nodes, clients } = talkers();
+  // The talkers do not catch MK_PEER_LOST, for which they would be held.
+  const { nodes, clients } = talkers(4, { failure: "answer" });
   const careless = world({
     nodes: Object.fromEntries(nodes) as never,
     clients: Object.fromEntries(clients),
