@@ -85,6 +85,17 @@ class Till extends Service<typeof effects> {
       throw error;
     }
   }
+  async byVariableAfterSending() {
+    let receipt: string | undefined;
+    try {
+      receipt = await this.charge();
+      this.tell("shipped");
+      this.spend();
+    } catch (error) {
+      this.tell(`refund ${receipt}`);
+      throw error;
+    }
+  }
   async byField() {
     try {
       this.receipt = await this.charge();
@@ -606,6 +617,7 @@ const undone = [
   ...[
     "byId",
     "byVariable",
+    "byVariableAfterSending",
     "byField",
     "byObjectInField",
     "byFlag",
