@@ -42,7 +42,10 @@ for (const { how, code, env, more } of manners) {
     assert.deepEqual(new Set(node.codes), new Set([code]));
     const ended = await node.stop();
     assert.equal(ended.code, 0);
-    assert.match(ended.stderr, /warn {2}the process ended while shop\.die ran \(timer \d+\): 5 of 5 times/);
+    assert.match(
+      ended.stderr,
+      /warn {2}the process ended while shop\.die ran \(timer \d+\): 5 of 5 times, after which this work is given up/,
+    );
     const { stdout } = await node.folder.run("log", "data");
     assert.match(stdout, /attempt of shop\.die \(timer \d+\)/);
     assert.match(stdout, /timer shop\.die became a dead letter: the process ended each time it ran/);
