@@ -28,6 +28,7 @@ interface Letter {
   readonly what: string;
   readonly args?: string;
   readonly peer?: string;
+  readonly caller?: string;
   readonly error: string;
   readonly input: unknown;
 }
@@ -233,6 +234,43 @@ test("the letter of a job names its function and its key", () => {
       const reports = Array.from(node.state.dead, ([id, letter]) => describeLetter(id, letter, false));
       assert.match(listText(reports), / Order\.work of orders\/k .*a bug/);
     }
+});
+
+const fees = `import { app, Service } from "maceken";
+class Fee extends Service {
+  static messages = { start: true, later: true, pay: true };
+  start() { void this.pay(); } later() { this.turn.schedule(this.pay.bind(this), 1); }
+  async pay() { await this.turn.sleep(1); throw new TypeError("a bug"); }
+}
+export default app({ version: 1 }).keyed("fees/:id", Fee);
+`;
+
+test("a held call has a caller only if one waits, and is shown in the program's terms", async () => {
+  const folder = new Folder();
+  folder.write("shop.ts", fees);
+  const node = folder.start(run);
+  const url = await node.url();
+  await call(url, "/fees/job/start");
+  await until("the job's letter", async () => (await letters(folder)).length === 1);
+  const headers = { "content-type": "application/json", "idempotency-key": "k" };
+  assert.equal((await fetch(`${url}/fees/asked/pay`, { method: "POST", headers, body: "[]" })).status, 503);
+  const [job, asked] = await letters(folder);
+  const show = async ({ id }: Letter): Promise<string> => (await folder.run("dead", "ls", "data", `${id}`)).stdout;
+  const shown = [await show(job!), await show(asked!)] as const;
+  assert.match(
+    shown[0],
+    /^what {3}Fee\.pay of fees\/job\n.*\ncaller -\nerror {2}TypeError: a bug.*\n.*shop\.ts:5.*\ninput /m,
+  );
+  assert.match(shown[1], /^caller waits\nerror {2}TypeError: a bug \(error ID /m);
+  await call(url, "/fees/timed/later");
+  assert.equal((await call(url, "/fees/gone/pay")).body.code, "MK_HANDLER_FAILED");
+  await until("all letters", async () => (await letters(folder)).length === 4);
+  const callers = (await letters(folder)).map(({ caller }) => caller);
+  assert.deepEqual(callers, [undefined, "waits", undefined, undefined]);
+  assert.doesNotMatch(shown.join(), /DurablePromise/);
+  await node.until(/Fee\.pay is a dead letter now, and is held until it is retried or dropped/, "stderr");
+  await node.kill("SIGKILL");
+  assert.deepEqual([await show(job!), await show(asked!)], shown);
 });
 
 test("a drop that misses a letter names those that it has dropped, and a mistyped ID stops even a long list", async () => {

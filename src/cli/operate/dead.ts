@@ -283,7 +283,7 @@ function errorText({ error, errorId }: DeadLetterReport): string {
 }
 
 function formatLetter(letter: InPart<DeadLetterReport>): string {
-  const { at, what, caller, stack = [], input } = letter;
+  const { at, job, what, caller, stack = [], input } = letter;
   const thrown = [errorText(letter), ...stack].map(visibleLine).join("\n         ");
-  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(formatNames(what))}\ntries  ${triesText(letter)}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
+  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(job ?? formatNames(what))}\ntries  ${triesText(letter)}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
 }

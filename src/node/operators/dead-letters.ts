@@ -4,15 +4,17 @@
  * kernel decides what a letter contains and whether it can run again.
  */
 import { performance } from "node:perf_hooks";
-import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
+import { callsIn, callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import { isPathName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
+import { programFrames } from "../../observe/format/program-frames.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, defaultBounds, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
 import { errorIdOf } from "../../turn/state/dead-letters.ts";
 import type { DeadLetter } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
+import { callsAbove } from "../../turn/state/suspended-call.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
@@ -39,9 +41,9 @@ export interface DeadLetterReport {
   readonly error: string;
   /** The error's `code`, if it has one. */
   readonly code?: string;
-  /** The ID that an outside caller has got in place of the error's text. Absent if there is no caller. */
+  /** The ID that an outside caller has got in place of the error's text. Absent unless a call is held or a caller was told. */
   readonly errorId?: string;
-  /** Where the error was thrown: the lines of its stack. */
+  /** Where the error was thrown: the program's lines of its stack. */
   readonly stack?: readonly string[];
   readonly attempts: number;
   /**
@@ -255,14 +257,15 @@ function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
 /** The report without `canRetry`, for which a sleeping key would have to be read. */
 export function describeLetter(id: number, letter: DeadLetter, whole: boolean): DeadLetterReport {
   const { at, input, error, attempts } = letter;
-  const { what = input.kind, peer, caller, args, outcome, context } = summarizeLetter(letter);
+  const { what = input.kind, peer, caller, args, outcome, context, promise } = summarizeLetter(letter);
+  const isAlone = caller === "waits" && promise && callsAbove(promise).every(({ origin }) => origin === null);
   const report = {
     id,
     at: new Date(at).toISOString(),
     ...(peer === undefined ? {} : { peer }),
     attempts,
     ...(letter.code !== undefined && { code: letter.code }),
-    ...(caller === undefined ? {} : { caller, errorId: errorIdOf(id, at) }),
+    ...(caller !== undefined && { ...(!isAlone && { caller }), errorId: errorIdOf(id, at) }),
   };
   if (input.kind === "undelivered") {
     const { kind, node, payload } = input;
@@ -275,7 +278,7 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
       input: inputView(message, whole),
     };
   }
-  const stack = callsOf(error);
+  const stack = callsOf(`\n${programFrames(callsIn(error))}`);
   const job = jobOf(letter);
   const service = nameOfLetter(letter) ?? "";
   return {
@@ -298,9 +301,9 @@ const wholeBounds: ViewBounds = { depth: 20, items: 1_000, stringUnits: 100_000,
 /** The fields of an input that hold what a message brought. */
 const brought: ReadonlySet<string> = new Set(["args", "outcome", "context"]);
 
-function inputView(input: { readonly kind: string }, whole: boolean): View {
-  // The letters of one join all lead to its operands.
-  const view = viewOf(input, { ...defaultBounds, isLive: "promise" in input, longList: 100 }) as ContainerView;
+/** Leaves out the promise of a held call, because `waited` says the same in the program's terms. */
+function inputView({ promise, ...input }: { readonly kind: string; readonly promise?: object }, whole: boolean): View {
+  const view = viewOf(input, { ...defaultBounds, isLive: promise !== undefined, longList: 100 }) as ContainerView;
   // A timer's arguments may lead to all of the program's state.
   if (!whole || input.kind === "timer") return view;
   const fields = view.fields!.map(([name, short]): [string, View] => [
