@@ -62,6 +62,10 @@ class WithoutSuper extends Service {
 const Uncompiled = new Function("Service", "return class Uncompiled extends Service { static messages = {}; }")(
   Service,
 ) as new () => Service;
+const UncompiledCart = new Function(
+  "Service",
+  "return class Cart extends Service { static messages = { fill: true }; fill() {} }",
+)(Service) as (new (id: string) => Service & { fill(): void }) & { messages: { fill: true } };
 
 const make = (service: () => Service) => app({ version: 1 }).service("shop", service) as never;
 let printed = "";
@@ -94,7 +98,17 @@ const mistakes: [what: string, make: () => unknown, message: RegExp, remedy: Reg
   [
     "a class that was not compiled",
     start("uncompiled", () => new Uncompiled()),
-    /^MK_NOT_COMPILED: the class Uncompiled of the service shop was not compiled/,
+    /^MK_NOT_COMPILED: the class Uncompiled of shop was not compiled/,
+    /--import maceken\/register/,
+  ],
+  [
+    "the class of a key that was not compiled",
+    async () => {
+      const kinds = app({ version: 1 }).keyed("carts/:id", UncompiledCart);
+      await using carts = await startNode({ app: kinds, name: "carts", data: join(root, "carts"), onNote: print });
+      await carts.client("carts")("ann").fill();
+    },
+    /^MK_NOT_COMPILED: the class Cart of the key "carts\/ann" was not compiled/,
     /--import maceken\/register/,
   ],
   [

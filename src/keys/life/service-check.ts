@@ -13,15 +13,13 @@ export function validateService(nameOf: () => string, service: unknown, app: App
   if (typeof service !== "object" || service === null)
     throw new MaceKenError("MK_SERVICE_INVALID", `the factory of ${nameOf()} did not return a service`);
   if (!((service as object) instanceof Service)) throw notAService(nameOf(), service);
-  if (classOf(classOfService(service)) === undefined) {
-    throw new MaceKenError(
-      "MK_NOT_COMPILED",
-      `the class ${classOfService(service).name} of the service ${nameOf()} was not compiled by MaceKen`,
-      { remedy: compileRemedy() },
-    );
-  }
-  validateEntries(classOfService(service));
-  checkExclusive(classOfService(service), app.failure);
+  const type = classOfService(service);
+  if (classOf(type) === undefined)
+    throw new MaceKenError("MK_NOT_COMPILED", `the class ${type.name} of ${nameOf()} was not compiled by MaceKen`, {
+      remedy: compileRemedy(),
+    });
+  validateEntries(type);
+  checkExclusive(type, app.failure);
 }
 
 /** A start refuses only the classes that have keys. For any other invalid kind, each message would fail that has to make one. */
