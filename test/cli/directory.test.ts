@@ -273,3 +273,21 @@ test("F05: a log that has lost all its turns is damaged, not new, for each comma
     assert.match(stderr, /^MK_LOG_DAMAGED: .*its log is empty/);
   }
 });
+
+test("the folder above the nodes of `maceken dev` is refused with the path to give", async () => {
+  const folder = new Folder();
+  await (await bankWithLetter(folder)).kill("SIGKILL");
+  assert.match((await folder.run("status", ".")).stderr, /^MK_DIRECTORY_FOREIGN: .*\n.*data\/NAME for `maceken dev`/);
+});
+
+test("a restored node without peers says nothing about peers", async () => {
+  const folder = new Folder();
+  const first = folder.start(runArgs("bank.ts", "bank", "data"));
+  await call(await first.url(), "/bank/open", "a");
+  await first.kill("SIGTERM");
+  await folder.run("backup", "data", "backup");
+  await folder.run("restore", "backup", "restored");
+  const second = folder.start(runArgs("bank.ts", "bank", "restored"));
+  await second.until(/restored from a backup and continues from turn \d+ incarnation=/, "stderr");
+  await second.kill("SIGKILL");
+});

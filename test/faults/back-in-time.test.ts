@@ -373,7 +373,7 @@ describe("a new incarnation", () => {
         );
         assert.match(
           b.node.notes.map(({ message }) => message).join("\n"),
-          /this node was restored from a backup and continues from turn \d+/,
+          /this node was restored from a backup and continues from turn \d+; its peers will notice/,
         );
         flows(both, "second");
         const { incarnation } = b.kernel;

@@ -54,7 +54,7 @@ export function requireDirectory(
   if (manifest === null && isUnfinished(disk, directory)) throw unfinishedCopyError(path);
   if (manifest === null)
     throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${path} is not a data directory of MaceKen`, {
-      remedy: "Name the directory that `maceken run` was given with --data.",
+      remedy: "Name the directory of one node: the --data of `maceken run`, or data/NAME for `maceken dev`.",
     });
   return { directory, manifest };
 }
