@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { always, check, eventually, sometimes, type WorldOptions } from "#maceken/check/check.js";
-import { ref, Service, type DurableEvent, type Timer } from "#maceken/index.js";
+import { always, call, check, eventually, sometimes, world, type WorldOptions } from "#maceken/check/check.js";
+import { app, ref, Service, type DurableEvent, type Timer } from "#maceken/index.js";
 import { at, type effects, it, worldOf } from "./one-service.ts";
 
 class Timers extends Service<typeof effects> {
@@ -255,4 +255,23 @@ test("a time limit also ends a handler that never does, and the next search work
   assert.deepEqual([end, stoppedIn], ["stopped", "a/it.busy"]);
   assert.match(new Error().stack!, /timers\.test\.ts/);
   assert.equal((await search([["dirty"]])).verdict, "holds");
+});
+
+test("a gap names the timer of a key by the key's path", async () => {
+  class Club extends Service {
+    static readonly messages = { found: true } as const;
+    bills = 0;
+    constructor(_name: string) {
+      super();
+    }
+    found() {
+      this.turn.every(this.bill.bind(this), { cron: "0 6 1 * *" });
+    }
+    private bill() {
+      this.bills++;
+    }
+  }
+  const nodes = { a: app({ version: 1 }).keyed("clubs/:name", Club) };
+  const { gaps } = await check(world({ nodes, clients: { ann: [call<typeof Club>("a/clubs")("elm").found()] } }));
+  assert.match(gaps.find(({ kind }) => kind === "firings")!.what, /: a\/clubs\/elm\.bill$/);
 });
