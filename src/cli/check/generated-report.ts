@@ -115,9 +115,8 @@ function formatVerdictOnCommit(apps: readonly LoadedApp[], search: RaceSearch): 
       propertiesOf(apps, search),
     );
   const lines = search.commit!.unreached.map(({ what, why }) => visibleText(`${what}: ${why}`));
-  return `${block("inconclusive: the search could not look at these", lines)}To get further, give a schema `.concat(
-    "values with .meta({ examples: […] }), declare the return types of effects, add the apps of other nodes, or take real calls with --from DIR. A world can make any call.\n",
-  );
+  return `${block("inconclusive: the search could not look at these", lines)}To get further, give a schema values with .meta({ examples: […] }), declare the return types of effects, add the apps of other nodes, or take real calls with --from DIR.
+The clock moves only once in a run. If a wait needs more time, or a call that cannot be generated, check a world instead.\n`;
 }
 
 function formatEnding({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {

@@ -139,6 +139,7 @@ test("a message that refuses all generated values gives 11, until the histories 
   const blind = maceken(cwd, "check", "shop.ts", "--deployed", "old");
   assert.equal(blind.code, 11, blind.text);
   assert.match(blind.text, /inconclusive.*\n.*place: no call was accepted: .*no such code.*examples: \[CODE\]/);
+  assert.match(blind.text, /^The clock moves only once in a run\. .*check a world instead\.$/m);
   const found = maceken(cwd, "check", "shop.ts", "--deployed", "old", "--from", "data");
   assert.equal(found.code, 10, found.text);
   assert.match(found.text, /place\("XK-2041"\)\n {2}deployed meanwhile:\n.*status: "5"/);
