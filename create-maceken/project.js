@@ -37,7 +37,8 @@ export function makeProject(given, program, framework) {
   const copy = copyTarball(origin, folder);
   const source = copy ?? origin;
   const manifest = readManifest(folder);
-  const { dependencies, devDependencies } = readManifest(join(here, "template"));
+  const { engines, dependencies, devDependencies } = readManifest(join(here, "template"));
+  manifest.engines = engines;
   manifest.dependencies = { ...dependencies, ...manifest.dependencies };
   manifest.devDependencies = { ...devDependencies, ...manifest.devDependencies };
   manifest.name =

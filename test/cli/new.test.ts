@@ -17,6 +17,8 @@ const template = JSON.parse(readFileSync(join(repository, "create-maceken/templa
 
 interface Manifest {
   readonly name: string;
+  readonly engines: object;
+  readonly allowScripts?: object;
   readonly dependencies: { readonly maceken: string };
 }
 
@@ -113,7 +115,11 @@ test("`npm create` takes a framework in each way that npm passes it on, and refu
     });
     assert.deepEqual([status, existsSync(join(cwd, "shop"))], dependency ? [0, true] : [2, false], args.join(" "));
     if (dependency === undefined) continue;
-    const { dependencies } = JSON.parse(readFileSync(join(cwd, "shop/package.json"), "utf8")) as Manifest;
+    const manifest = JSON.parse(readFileSync(join(cwd, "shop/package.json"), "utf8")) as Manifest;
+    const { dependencies, engines, allowScripts } = manifest;
+    assert.deepEqual(engines, template.engines);
+    // Without a decision about its install script, npm warns at each installation.
+    assert.deepEqual(allowScripts, "esbuild" in dependencies ? { esbuild: false } : undefined);
     assert.ok(dependency in dependencies && dependencies.maceken.startsWith("file:"));
     assert.equal(existsSync(join(cwd, "shop/.npmrc")), "react" in dependencies);
     // The keys of providers go into that file.
