@@ -95,7 +95,7 @@ export interface HttpOptions<U, S = any> {
    *     fetch: async (request, node) =>
    *       new URL(request.url).pathname === "/balance.txt"
    *         ? new Response(String(await node.client("bank").balance("ann")))
-   *         : new Response(null, { status: 404 }),
+   *         : new Response("No such path.", { status: 404 }),
    *   });
    */
   fetch?:
