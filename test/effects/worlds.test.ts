@@ -80,6 +80,13 @@ test("an effect that the world does not declare yields nothing, and a value that
   await assert.rejects(simulate(wrong, { seeds: 1 }), { code: "MK_WORLD_INVALID" });
 });
 
+test("effects that are listed by node, as the fakes of a test are, are refused and not ignored", () => {
+  assert.throws(() => worldOf({ effects: { a: { think: () => [] } } as never }), {
+    code: "MK_WORLD_INVALID",
+    message: /effects\.a is no function/,
+  });
+});
+
 test("a system that is started from a world takes its values", async () => {
   await using system = await startSystem<typeof nodes>(worldOf({ clients: {}, properties: [isClean] }));
   await system.client("a/chat").say(true, false);

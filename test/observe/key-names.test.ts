@@ -1,6 +1,7 @@
 /** Goal: keys are printed as their callers wrote them, and what is printed can be typed again. Method: tables, and random keys. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withKeyPaths } from "#maceken/observe/format/json-names.js";
 import { formatName, nameOfKey, nameOfPath } from "#maceken/base/service-key.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { formatErrorText, formatNames, formatPaths } from "#maceken/observe/format/format-names.js";
@@ -48,6 +49,13 @@ test("a note shows keys by their paths, also as JSON", () => {
 });
 
 const dates = "closed 12.-20. May, yes.--no";
+
+test("a report in JSON has paths in its names and texts, and the program's own values as they are", () => {
+  const row = { service: "orders.--17" };
+  assert.deepEqual(withKeyPaths([{ id: "orders.--17@k3x9ab", what: "orders.--17.pay", count: 2, row }]), [
+    { id: "orders/17@k3x9ab", what: "orders/17.pay", count: 2, row },
+  ]);
+});
 
 test("the program's own notes stay as it has written them", () => {
   assert.equal(

@@ -13,6 +13,7 @@ import {
 } from "../../node/operators/dead-letters.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
+import { formatView } from "../../observe/format/json-names.ts";
 import { letterText } from "../../observe/format/phrase.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { typedSegments } from "../../observe/format/typed-keys.ts";
@@ -285,5 +286,5 @@ function errorText({ error, errorId }: DeadLetterReport): string {
 function formatLetter(letter: InPart<DeadLetterReport>): string {
   const { at, job, what, caller, stack = [], input } = letter;
   const thrown = [errorText(letter), ...stack].map(visibleLine).join("\n         ");
-  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(job ?? formatNames(what))}\ntries  ${triesText(letter)}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
+  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(job ?? formatNames(what))}\ntries  ${triesText(letter)}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(formatView(input, true))}\n`;
 }

@@ -32,7 +32,8 @@ export function withKeyPaths(value: unknown, field = ""): unknown {
   return Object.fromEntries(entries.map(([name, each]) => [name, withKeyPaths(each, field === "locals" ? "" : name)]));
 }
 
-function formatView(view: View, isOwn: boolean): View {
+/** `isOwn`: the view is that of an object of the node, and not of the program. */
+export function formatView(view: View, isOwn: boolean): View {
   if (typeof view !== "object" || view === null) return isOwn && typeof view === "string" ? formatNames(view) : view;
   if (view.$ === "ref") return { ...view, value: view.value.replace(/[^/]+/g, formatName) };
   if (view.$ === "seen") return { ...view, path: formatPaths(view.path) };
