@@ -89,9 +89,10 @@ class Account extends Service<typeof effects> {
   /** In these three, no variable has the secret under a hidden name after the wait. */
   async copied(password: string) {
     const text = `it is ${password}`;
+    password = "";
     await this.turn.sleep(1);
     await Promise.all([this.turn.outside("post", "first"), this.turn.sleep(1)]);
-    await this.turn.outside("post", text);
+    await this.turn.outside("post", text + password);
   }
   async copiedResult() {
     const text = `it is ${await this.turn.outside("fetchToken")}`;
@@ -100,8 +101,9 @@ class Account extends Service<typeof effects> {
   }
   async copiedToField(password: string) {
     this.value = `it is ${password}`;
+    password = "";
     await this.turn.sleep(1);
-    await this.turn.outside("post", this.value);
+    await this.turn.outside("post", this.value + password);
   }
   job(password: string) {
     this.turn.schedule(this.#check, 1, password);
