@@ -48,6 +48,18 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
     assert.equal(await next.client("notes").count(), 0);
   });
 
+  it("goes on if its requests do not end, and the new one names that cause", async () => {
+    const old = await start("busy");
+    const { view } = nodeInternals(old).kernel;
+    Object.defineProperty(view, "waitingRequests", { configurable: true, get: () => 3 });
+    await assert.rejects(start("busy", { takeOver: true }), {
+      code: "MK_TAKE_OVER_FAILED",
+      message: /3 requests still wait for their turns/,
+    });
+    Reflect.deleteProperty(view, "waitingRequests");
+    assert.equal(await old.client("notes").count(), 0);
+  });
+
   it("answers the calls of its last round, also if they do not fit into one step", async () => {
     const data = join(root, "last-round");
     const options = { name: "slow", data, takeOver: true, takeOverGraceMs: 1_000, onMoved() {}, onTakenOver() {} };
