@@ -4,7 +4,7 @@ import type { NodePart } from "#maceken/base/part.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
-import { noCounts } from "#maceken/log/writing/turn-log-options.js";
+import { TurnLogCounters } from "#maceken/log/writing/turn-log-options.js";
 import {
   backlogMetricsText,
   inputMetricsText,
@@ -35,7 +35,8 @@ export function metricsPage(): string {
   const times = new Histograms();
   times.of("bank.open").add(1);
   const { progress: archive } = new KeptForArchive();
-  const log = { counters: noCounts(), liveBytes: 0, reserved: true, syncTimes: new Histogram(), archive } as never;
+  const counters = new TurnLogCounters();
+  const log = { counters, liveBytes: 0, reserved: true, syncTimes: new Histogram(), archive } as never;
   const kinds = [{ name: "tickets", path: "tickets/:id", keys: 0 }];
   const ofKeys =
     keyMetricsText({ kinds, lists: [{ name: "tickets.byStatus", global: true, rows: 0 }] }, 0) +

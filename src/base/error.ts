@@ -253,3 +253,13 @@ export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => un
     if (!(error instanceof MaceKenError) || (codes.length > 0 && !codes.includes(error.code as ErrorCode))) throw error;
   };
 }
+
+/** Returns undefined if the action throws an error of this class. Any other error is thrown on. */
+export function unlessThrown<T>(type: abstract new (...args: never[]) => object, action: () => T): T | undefined {
+  try {
+    return action();
+  } catch (error) {
+    if (!(error instanceof type)) throw error;
+    return undefined;
+  }
+}

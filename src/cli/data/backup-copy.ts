@@ -9,9 +9,9 @@
  */
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { ignoring, MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
-import { lockDirectory, unlessLocked } from "../../log/disk/directory-lock-node.ts";
+import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { removeTree } from "../../log/disk/disk-node.ts";
@@ -138,7 +138,7 @@ async function copyParts(
   await using locks = new AsyncDisposableStack();
   const copies = await mapParts(node, async (directory, index): Promise<LogCopy> => {
     const original = openOriginal(command, disk, directory);
-    const lock = await lockDirectory(original.directory).catch(unlessLocked);
+    const lock = await lockDirectory(original.directory).catch(ignoring("MK_DIRECTORY_LOCKED"));
     // A copy from a database is removed as soon as this part is done.
     if (node.log === undefined) locks.defer(async () => lock?.release());
     else await lock?.release();

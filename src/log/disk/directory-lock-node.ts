@@ -56,11 +56,6 @@ export async function lockDirectory(directory: string, as: "node" | "tool" = "to
   };
 }
 
-/** For `catch`: throws every error but that of a lock which another process has. */
-export function unlessLocked(error: unknown): undefined {
-  if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
-}
-
 async function sharedLockFor(user: "node" | "tool", directory: string): Promise<SharedLock | LockOwner> {
   if (user === "node") return takeSharedLock(directory);
   return (await sharedLockOwner(directory)) ?? { release() {} };

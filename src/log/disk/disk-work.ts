@@ -3,6 +3,7 @@
  * its descriptor could otherwise already belong to another file. The whole log is closed only when no callback is due
  * any more.
  */
+import { unlessThrown } from "../../base/error.ts";
 import type { KeptForArchive } from "./kept-for-archive.ts";
 import {
   closeFile,
@@ -74,8 +75,9 @@ export class DiskWork {
 
   /** Removes a file that recovery needed until now, as soon as the archive, if there is one, has read it. */
   retire(path: string, release = (): void => this.remove(path)): void {
-    if (this.#archive === undefined) release();
-    else this.#archive.add({ kind: "file", group: this.#lastGroup(), bytes: this.#sizeOf(path), release });
+    if (this.#archive === undefined) return release();
+    const bytes = unlessThrown(DiskError, () => sizeOfFile(this.#disk, path)) ?? 0;
+    this.#archive.add({ kind: "file", group: this.#lastGroup(), bytes, release });
   }
 
   /**
@@ -85,15 +87,6 @@ export class DiskWork {
   retireSorted(path: string, release = (): void => this.remove(path)): void {
     if (this.#archive === undefined) release();
     else this.#archive.add({ kind: "sorted", group: this.#lastGroup(), bytes: 0, release });
-  }
-
-  #sizeOf(path: string): number {
-    try {
-      return sizeOfFile(this.#disk, path);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return 0;
-    }
   }
 
   /** Closes the file now, or as soon as its last sync has come back. */

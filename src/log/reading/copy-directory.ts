@@ -7,7 +7,7 @@
  * again. The copy is checked in the same way as at a start. Whether the directory may be copied is for the caller to
  * decide. The caller also copies the sorted files, because only the state says which of them count.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { isDamage } from "../../base/sorted-files.ts";
 import { readManifest, writeManifest } from "../disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, type DiskFile, writeWholeFile } from "../disk/disk.ts";
@@ -129,14 +129,9 @@ export function copyAsItIs(
   for (const name of disk.list(from))
     if ((isLogFile(name) && !name.startsWith("free-")) || also.includes(name)) copy(name);
   disk.syncDirectoryNow(to);
-  let manifest: Manifest | null = null;
-  try {
-    manifest = readManifest(disk, from);
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    copy(manifestName);
-  }
-  if (manifest !== null)
+  const manifest = unlessThrown(MaceKenError, () => readManifest(disk, from));
+  if (manifest === undefined) copy(manifestName);
+  else if (manifest !== null)
     writeManifest(disk, to, { ...manifest, backup: { turn: verifyLog(disk, to, manifest.salt).lastTurn, wallMs } });
   markFinished(disk, to);
 }

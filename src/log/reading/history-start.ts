@@ -3,7 +3,7 @@
  * birth (writing/history.ts). A history may have gaps, for instance from a version that keeps none; only files that
  * connect to the present log without a gap count.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { isDamage } from "../../base/sorted-files.ts";
 import type { Disk } from "../disk/disk.ts";
 import { listLogFiles, listPastFiles, type NumberedFile } from "../disk/file-names.ts";
 import { hasVanished, withLogErrors } from "../disk/log-error.ts";
@@ -41,8 +41,7 @@ export function followFrom(disk: Disk, directory: string, salt: number, turn: nu
       start = snapshot;
     } catch (error) {
       // If this snapshot is damaged, or the node has just removed it, try the one before it.
-      const isDamaged = error instanceof MaceKenError && error.code === "MK_LOG_DAMAGED";
-      if (!isDamaged && !hasVanished(error)) throw error;
+      if (!isDamage(error) && !hasVanished(error)) throw error;
     }
   }
   return from(start);

@@ -67,12 +67,8 @@ export class CachedFile extends SortedFile implements BlockSource {
   }
 
   get marks(): readonly LostMark[] {
-    this.#marks ??= this.#readMarks();
+    this.#marks ??= marksIn(this, (pointer) => this.data(pointer).bytes.slice());
     return this.#marks;
-  }
-
-  #readMarks(): readonly LostMark[] {
-    return marksIn(this, (pointer) => this.data(pointer).bytes.slice());
   }
 
   /** The Bloom filter of the partition at this slot of the top index. */

@@ -98,17 +98,17 @@ const remedy =
   "Stop the node, and replace this file by the same one from a standby, or from a directory that `maceken restore` has made from the archive, but never from a backup. With --log, remove the file from its folder in TMPDIR, and start the node. Otherwise restore the node, or give the damaged keys up with --skip-damaged of compact, backup or restore. `maceken verify` names the keys that are affected.";
 
 export function damagedSortedFile(number: number, offset: number, what: string): MaceKenError {
-  const file = sortedName(number);
-  return new MaceKenError("MK_LOG_DAMAGED", `${file} is damaged at byte ${offset}: ${what}`, {
-    details: { file, offset, sortedFile: number },
-    remedy,
-  });
+  return sortedFileError(number, offset, `is damaged at byte ${offset}: ${what}`);
 }
 
 export function missingSortedFile(number: number): MaceKenError {
+  return sortedFileError(number, 0, "is missing, and it holds a part of the node's state");
+}
+
+function sortedFileError(number: number, offset: number, what: string): MaceKenError {
   const file = sortedName(number);
-  return new MaceKenError("MK_LOG_DAMAGED", `${file} is missing, and it holds a part of the node's state`, {
-    details: { file, offset: 0, sortedFile: number },
+  return new MaceKenError("MK_LOG_DAMAGED", `${file} ${what}`, {
+    details: { file, offset, sortedFile: number },
     remedy,
   });
 }

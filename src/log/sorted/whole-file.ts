@@ -2,6 +2,7 @@
  * Writes and merges whole sorted files for tools, and checks that files are there. These functions block, and need little memory at any size
  * of file. Errors: MK_LOG_DAMAGED, MK_DIRECTORY_FORMAT, and the errors of a disk as MK_LOG_… errors.
  */
+import { unlessThrown } from "../../base/error.ts";
 import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
 import { closeFile, DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import { listLogFiles, sortedName } from "../disk/file-names.ts";
@@ -52,20 +53,12 @@ function writeFile(
       disk.syncNow(file);
       return size;
     } catch (error) {
-      removeIfPossible(disk, file.path);
+      unlessThrown(DiskError, () => disk.unlink(file.path));
       throw error;
     } finally {
       closeFile(disk, file);
     }
   });
-}
-
-function removeIfPossible(disk: Disk, path: string): void {
-  try {
-    disk.unlink(path);
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-  }
 }
 
 /**

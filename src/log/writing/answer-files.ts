@@ -4,7 +4,7 @@
  * or a backup always finds every file that its records name (K8). A failure with one of these files never stops the
  * log: the answer stays in memory, or cannot be read.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { answersName, listLogFiles } from "../disk/file-names.ts";
@@ -33,13 +33,8 @@ export class AnswerFiles {
    */
   write(number: number, content: Uint8Array, callback: (isKept: boolean) => void): boolean {
     const path = this.#pathOf(number);
-    let file: DiskFile;
-    try {
-      file = this.#create(path, number, content);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return false;
-    }
+    const file = unlessThrown(DiskError, () => this.#create(path, number, content));
+    if (file === undefined) return false;
     const done = (error: DiskError | null): void => {
       if (error !== null) this.#work.remove(path);
       callback(error === null);
@@ -73,18 +68,9 @@ export class AnswerFiles {
 
   /** Call this when a snapshot has been installed: removes the files numbered up to `last` that it does not need. */
   keepOnly({ last, needed }: NeededAnswers): void {
-    for (const { number } of this.#found())
-      if (number <= last && !needed.has(number)) this.#work.retire(this.#pathOf(number));
-  }
-
-  /** Returns no files if the directory cannot be read. That costs only space, and only until the next snapshot. */
-  #found(): readonly { readonly number: number }[] {
-    try {
-      return listLogFiles(this.#disk, this.#directory).answers;
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return [];
-    }
+    // If the directory cannot be read, that costs only space, and only until the next snapshot.
+    const found = unlessThrown(DiskError, () => listLogFiles(this.#disk, this.#directory).answers) ?? [];
+    for (const { number } of found) if (number <= last && !needed.has(number)) this.#work.retire(this.#pathOf(number));
   }
 
   #pathOf(number: number): string {

@@ -3,6 +3,7 @@
  * (reading/history-start.ts). They get names that no recovery reads, so nothing here bears on K1 to K10: a file that
  * cannot be kept is removed. The oldest files are evicted when the quota is exceeded.
  */
+import { unlessThrown } from "../../base/error.ts";
 import { DiskError, type Disk, pathIn, sizeOfFile, withFile } from "../disk/disk.ts";
 import { inOrderOfLog, listPastFiles, type PastFile, pastFile } from "../disk/file-names.ts";
 import { beginBytes, decodeBegin, pieceHeaderBytes } from "../format/snapshot-format.ts";
@@ -50,7 +51,7 @@ export class History {
   constructor(disk: Disk, ports: HistoryPorts) {
     this.#disk = disk;
     this.#ports = ports;
-    succeeds(() => {
+    unlessThrown(DiskError, () => {
       for (const file of listPastFiles(disk, ports.directory))
         this.#files.push({ ...file, sizeBytes: sizeOfFile(disk, this.#pathOf(file.name)) });
     });
@@ -71,12 +72,15 @@ export class History {
 
   #keep(name: string, group: () => number): boolean {
     if (this.#ports.quota === 0) return false;
-    return succeeds(() => {
+    const kept = unlessThrown(DiskError, () => {
       const file = { ...pastFile(name, group()), sizeBytes: sizeOfFile(this.#disk, this.#pathOf(name)) };
       this.#disk.rename(this.#pathOf(name), this.#pathOf(file.name));
-      this.#files.push(file);
-      this.#files.sort(inOrderOfLog);
+      return file;
     });
+    if (kept === undefined) return false;
+    this.#files.push(kept);
+    this.#files.sort(inOrderOfLog);
+    return true;
   }
 
   /** Evicts files until the remaining ones fit. */
@@ -122,15 +126,5 @@ export class History {
 
   #pathOf(name: string): string {
     return pathIn(this.#ports.directory, name);
-  }
-}
-
-function succeeds(action: () => void): boolean {
-  try {
-    action();
-    return true;
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return false;
   }
 }

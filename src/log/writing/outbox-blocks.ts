@@ -100,8 +100,7 @@ export class OutboxBlocks {
   #setSyncError(block: number, error: DiskError | null): void {
     if (error !== null) this.#unsynced.set(block, error);
     else if (!this.#unsynced.delete(block)) return;
-    for (const first of this.#unsynced.values()) return this.#options.onShortage(first);
-    this.#options.onShortage(null);
+    this.#options.onShortage(this.#unsynced.values().next().value ?? null);
   }
 
   /**

@@ -99,11 +99,7 @@ export class SegmentReserve {
   /** Removes the files that wait to be used again, because they still have old records. */
   discardAll(): void {
     for (const path of this.#free.splice(0)) this.#work.remove(path);
-    const next = this.#next;
-    if (next === null) return;
-    this.#next = null;
-    this.#work.close(next.file);
-    this.#discard(next.file.path);
+    if (this.#next !== null) this.#discard(this.#next);
   }
 
   stop(): void {
@@ -157,20 +153,18 @@ export class SegmentReserve {
   #reportShortage(error: unknown, partial: NextSegment | null): void {
     if (!(error instanceof DiskError)) throw error;
     this.#priority = "background";
-    if (partial !== null) {
-      this.#next = null;
-      this.#work.close(partial.file);
-      this.#discard(partial.file.path);
-    }
+    if (partial !== null) this.#discard(partial);
     this.#options.onShortage(error);
   }
 
-  #discard(path: string): void {
+  #discard({ file }: NextSegment): void {
+    this.#next = null;
+    this.#work.close(file);
     try {
-      this.#disk.unlink(path);
+      this.#disk.unlink(file.path);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#free.push(path);
+      this.#free.push(file.path);
     }
   }
 }

@@ -4,26 +4,21 @@
  * about 2 S before the next one begins, and grows by at most about S while that is written. Writes nothing and has no
  * timer: the driver does.
  */
-export interface SnapshotPolicy {
+export const defaultSnapshotPolicy = {
   /** A shorter log is not worth a snapshot. */
-  readonly minLogBytes: number;
+  minLogBytes: 16 * 1024 * 1024,
   /**
    * Each run of the process begins a new segment, so many short runs leave many segments. A snapshot is due when there
    * are this many more than the log's bytes need.
    */
-  readonly spareSegments: number;
-  /** How far the log may get ahead of a snapshot in progress. Beyond that, the snapshot is written without pauses. */
-  readonly aheadBytes: number;
-  /** A snapshot is due when this many bytes of message blocks are kept only because the last snapshot names them. */
-  readonly droppedBytes: number;
-}
-
-export const defaultSnapshotPolicy: SnapshotPolicy = {
-  minLogBytes: 16 * 1024 * 1024,
   spareSegments: 16,
+  /** How far the log may get ahead of a snapshot in progress. Beyond that, the snapshot is written without pauses. */
   aheadBytes: 32 * 1024 * 1024,
+  /** A snapshot is due when this many bytes of message blocks are kept only because the last snapshot names them. */
   droppedBytes: 64 * 1024 * 1024,
 };
+
+export type SnapshotPolicy = Readonly<typeof defaultSnapshotPolicy>;
 
 export interface LogSize {
   readonly liveBytes: number;

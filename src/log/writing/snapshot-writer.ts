@@ -21,19 +21,13 @@ import {
   type SnapshotPosition,
 } from "../format/snapshot-format.ts";
 
-export interface Durability {
-  /** The group that holds the last append. */
-  readonly needed: number;
-  readonly group: number;
-  readonly turn: number;
-}
-
 export interface SnapshotWriterOptions {
   readonly directory: string;
   readonly salt: number;
   readonly sequence: number;
   readonly position: SnapshotPosition;
-  durability(): Durability;
+  /** The last durable group and turn. `needed` is the group that holds the last append. */
+  durability(): { readonly needed: number; readonly group: number; readonly turn: number };
   /** Calls back once these blocks of messages are durable. */
   whenBlocksDurable(blocks: ReadonlySet<number>, callback: () => void): void;
   failed(): MaceKenError | null;

@@ -6,7 +6,7 @@
  * The bytes of a merge may come from another thread (merge-stream.ts). Its slices then only write them.
  */
 import { assert } from "../../base/assert.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
 import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
@@ -248,13 +248,8 @@ export class SortedJobs {
   }
 
   #freeBytes(): number {
-    try {
-      return this.#disk.freeBytes?.(this.#options.directory) ?? Infinity;
-    } catch (error) {
-      // A disk that cannot report its free space may still have enough.
-      if (!(error instanceof DiskError)) throw error;
-      return Infinity;
-    }
+    // A disk that cannot report its free space may still have enough.
+    return unlessThrown(DiskError, () => this.#disk.freeBytes?.(this.#options.directory)) ?? Infinity;
   }
 
   #considerSync(job: Job): void {
@@ -328,13 +323,10 @@ export class SortedJobs {
   /** The numbers of the sorted files that exist and are not on their way out. None if the directory cannot be read. */
   list(): number[] {
     if (this.#isStopped) return [];
-    try {
-      const numbers = listLogFiles(this.#disk, this.#options.directory).sorted.map(({ number }) => number);
-      return numbers.filter((number) => !this.#removing.has(number) && !this.#retired.has(number));
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return [];
-    }
+    const files = unlessThrown(DiskError, () => listLogFiles(this.#disk, this.#options.directory).sorted) ?? [];
+    return files
+      .map(({ number }) => number)
+      .filter((number) => !this.#removing.has(number) && !this.#retired.has(number));
   }
 
   /** Removes a file that nothing in this process needs any more, as soon as the archive has read it. */

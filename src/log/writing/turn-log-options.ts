@@ -40,22 +40,18 @@ export interface TurnLogOptions {
   readonly history?: HistoryQuota | undefined;
 }
 
-export interface TurnLogCounters {
-  groups: number;
+export class TurnLogCounters {
+  groups = 0;
   /** The number of syncs of groups. */
-  syncs: number;
-  blockingSyncs: number;
+  syncs = 0;
+  blockingSyncs = 0;
   /** The number of appends. */
-  records: number;
+  records = 0;
   /** The number of frames without turns that only say what is durable. */
-  marks: number;
+  marks = 0;
   /** Bytes of groups and marks, headers included. */
-  bytesWritten: number;
-  snapshots: number;
-}
-
-export function noCounts(): TurnLogCounters {
-  return { groups: 0, syncs: 0, blockingSyncs: 0, records: 0, marks: 0, bytesWritten: 0, snapshots: 0 };
+  bytesWritten = 0;
+  snapshots = 0;
 }
 
 /** What recovery found, and where the log continues. */

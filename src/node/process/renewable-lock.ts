@@ -3,9 +3,9 @@
  * start the next one before the last one has ended.
  */
 import { performance } from "node:perf_hooks";
-import { MaceKenError } from "../../base/error.ts";
+import { ignoring, MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import { type DirectoryLock, lockDirectory, unlessLocked } from "../../log/disk/directory-lock-node.ts";
+import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
 const minBackoffMs = 20;
@@ -42,7 +42,7 @@ export class RenewableLock implements DirectoryLock {
 
   /** Resolves with false if another process has the lock. */
   async tryTake(): Promise<boolean> {
-    return (await this.take().then(() => true, unlessLocked)) ?? false;
+    return (await this.take().then(() => true, ignoring("MK_DIRECTORY_LOCKED"))) ?? false;
   }
 
   get gap(): string | undefined {
