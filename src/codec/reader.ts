@@ -104,6 +104,13 @@ export class Reader {
     return count;
   }
 
+  /** Reads a count, and then as many items. */
+  list<T>(readItem: (reader: Reader) => T, bytesEach = 1): T[] {
+    const items: T[] = [];
+    for (let left = this.count(bytesEach); left > 0; left--) items.push(readItem(this));
+    return items;
+  }
+
   f64(): number {
     if (this.end - this.at < 8) this.fail("input ends early");
     const { bytes, at } = this;

@@ -94,11 +94,7 @@ export class StoppedKernel {
       input.run();
       if (this.#event !== undefined) keepStartMarks(kernel.state, ledger.beganAt, clock.now);
     };
-    const result = executor.runStopped({ ...input, run }, recorder.writer, {
-      now: clock.now,
-      turnNumber: kernel.executed,
-      lastId: kernel.lastId,
-    });
+    const result = executor.runStopped({ ...input, run }, recorder.writer, kernel.turnClock());
     if (result.kind === "read") {
       recorder.abandon();
       kernel.executed--;

@@ -1,7 +1,6 @@
 /** Describes the queues of effects and their runs for operators. It changes nothing in them. */
 import { countSleepingEffects, findEffectOfSleeper, placeOfEffect } from "../../turn/sorted/effect-entries.ts";
-import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { EffectPause } from "../contract/kernel-input.ts";
 import type { Run, TryHistory } from "./effect-lane.ts";
 import type { EffectQueue } from "./effect-queue.ts";
@@ -42,23 +41,16 @@ export interface QueuedEffectsView {
   pauses(): EffectPause[];
 }
 
-export interface FigurePorts {
-  readonly state: NodeState;
-  readonly clock: { readonly now: number; readonly processMs: number };
-  readonly options: { readonly app: { readonly effects: object } };
-  readonly executor: { readonly sorted: SortedStore };
-}
-
 export class EffectFigures {
   isRunning = false;
-  readonly #kernel: FigurePorts;
+  readonly #kernel: KernelContext;
   readonly #runs: ReadonlyMap<string, Run>;
   readonly #queues: ReadonlyMap<string, EffectQueue>;
   readonly #queueOf: (name: string) => EffectQueue;
   readonly #failedAsleep = new Map<string, NonNullable<EffectBacklog["failedAsleep"]>>();
 
   constructor(
-    kernel: FigurePorts,
+    kernel: KernelContext,
     runs: ReadonlyMap<string, Run>,
     queues: ReadonlyMap<string, EffectQueue>,
     queueOf: (name: string) => EffectQueue,

@@ -5,25 +5,13 @@
  * messages come back as effects also waits while it is paused as a producer (waiting/producers.ts).
  */
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
-import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
-import type { OwnerLoad } from "../waiting/owner-load.ts";
-import type { MemoryUse } from "../waiting/memory-use.ts";
-import type { Producers } from "../waiting/producers.ts";
+import type { EffectState } from "../../turn/state/node-state.ts";
 import type { Run } from "./effect-lane.ts";
+import type { EffectQueuePorts } from "./queue-ports.ts";
 
 const delayMs = 250;
 /** A run that is held keeps its key awake, so these runs must not become a backlog themselves. */
 const maxHeld = 256;
-
-export interface HeldLoopPorts {
-  readonly state: NodeState;
-  readonly clock: { readonly processMs: number };
-  readonly memory: Pick<MemoryUse, "verdict">;
-  readonly queue: {
-    readonly ownerLoad: Pick<OwnerLoad, "hasHeavyOwners" | "isHeavy" | "isOfMessages">;
-    readonly admission: { readonly producers: Pick<Producers, "pausesLoopOver"> };
-  };
-}
 
 /** The work that a turn has added. */
 export interface AddedWork {
@@ -34,11 +22,11 @@ export interface AddedWork {
 export class HeldLoops {
   /** When `takeDue` has to be called, in ms since the start of the process. */
   dueAt = Infinity;
-  readonly #kernel: HeldLoopPorts;
+  readonly #kernel: EffectQueuePorts;
   readonly #waitingCountOf: (name: string) => number;
   readonly #held = new Map<Run, AddedWork>();
 
-  constructor(kernel: HeldLoopPorts, waitingCountOf: (name: string) => number) {
+  constructor(kernel: EffectQueuePorts, waitingCountOf: (name: string) => number) {
     this.#kernel = kernel;
     this.#waitingCountOf = waitingCountOf;
   }

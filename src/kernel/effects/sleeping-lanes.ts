@@ -6,6 +6,7 @@
  *
  * Times are ms since the start of the process. The methods that read may throw the errors of a disk.
  */
+import { takeFirst } from "../../base/first-items.ts";
 import { topOfName } from "../../base/service-key.ts";
 import {
   laneRange,
@@ -160,9 +161,8 @@ export class SleepingLanes {
   #read(lane: EffectLane, window: LaneWindow): void {
     const { store, damaged, maxLanes, isOwnerPaused } = this.#ports;
     const max = Math.min(Math.ceil((2 * maxLanes) / this.#open.size), maxReadAhead);
-    const read: SleepingEffect[] = [];
     const range = { ...laneRange(this.#name, lane.name), from: window.from };
-    for (const effect of sleepingEffectsIn(store, range, damaged)) if (read.push(effect) === max) break;
+    const read = takeFirst(sleepingEffectsIn(store, range, damaged), max);
     if (read.length > 0) window.from = `${read.at(-1)!.entry}\0`;
     else if (window.hasSkipped) window.dueAt = Infinity;
     else {

@@ -6,17 +6,7 @@
  */
 import type { Session } from "../../protocol/session.ts";
 import type { InboxShare } from "../../protocol/channel.ts";
-import type { KernelEffect } from "../contract/kernel-effect.ts";
-
-export interface InboxLimits {
-  /** The limit for the messages of one peer that wait for their turns. */
-  readonly inboxMemoryBytes: number;
-  /**
-   * The limit for the messages of all peers together. When they need more, each peer may only have `inboxSpareBytes`.
-   */
-  readonly nodeInboxMemoryBytes: number;
-  readonly inboxSpareBytes: number;
-}
+import type { KernelContext } from "../contract/kernel-context.ts";
 
 /**
  * How often a peer whose connection is not read gets a pong as a heartbeat, so that it does not consider this node
@@ -25,16 +15,14 @@ export interface InboxLimits {
 const heartbeatIntervalMs = 5_000;
 
 export class InboxPressure {
-  readonly #limits: InboxLimits;
+  readonly #kernel: KernelContext;
   readonly #share: InboxShare;
-  readonly #emit: (effect: KernelEffect) => void;
   /** Sessions whose connections are not read, with the time of the last pong sent to them (at first, of the pause). */
   readonly #paused = new Map<Session, number>();
 
-  constructor(limits: InboxLimits, share: InboxShare, emit: (effect: KernelEffect) => void) {
-    this.#limits = limits;
+  constructor(kernel: KernelContext, share: InboxShare) {
+    this.#kernel = kernel;
     this.#share = share;
-    this.#emit = emit;
   }
 
   get size(): number {
@@ -42,7 +30,7 @@ export class InboxPressure {
   }
 
   #limitBytes(): number {
-    const { inboxMemoryBytes, nodeInboxMemoryBytes, inboxSpareBytes } = this.#limits;
+    const { inboxMemoryBytes, nodeInboxMemoryBytes, inboxSpareBytes } = this.#kernel.limits;
     return this.#share.usedBytes > nodeInboxMemoryBytes ? inboxSpareBytes : inboxMemoryBytes;
   }
 
@@ -54,7 +42,7 @@ export class InboxPressure {
   received(session: Session, now: number): void {
     if (session.channel!.inboxWeightBytes <= this.#limitBytes() || this.#paused.has(session)) return;
     this.#paused.set(session, now);
-    this.#emit({ kind: "pause", connection: session.connection });
+    this.#kernel.emit({ kind: "pause", connection: session.connection });
   }
 
   /** Called at the end of a step: reads connections again whose inboxes have drained. */
@@ -65,7 +53,7 @@ export class InboxPressure {
       // Nothing was read from this connection while it was paused, so the peer's silence says nothing about the peer.
       session.lastReceivedAt = now;
       session.answerDueAt = Infinity;
-      this.#emit({ kind: "resume", connection: session.connection });
+      this.#kernel.emit({ kind: "resume", connection: session.connection });
     }
   }
 

@@ -12,24 +12,16 @@ import { protocolVersion, type Hello } from "../../protocol/frame.ts";
 import { checkGreeting, judgeGreeting, newerWins, type Judgement } from "../../protocol/handshake.ts";
 import { checkKey, type KeyVerdict } from "../../protocol/pinning.ts";
 import type { Session } from "../../protocol/session.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import { endedIncarnations, type ChannelRestarts } from "./channel-restarts.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
-import type { Note } from "../contract/kernel-effect.ts";
-import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { incarnationTowards } from "../../turn/state/peer-tables.ts";
 
-export interface IntroductionPorts {
-  readonly options: Pick<KernelOptions, "name" | "part" | "peering">;
-  readonly limits: Pick<KernelLimits, "maxMessageBytes">;
+export interface IntroductionPorts extends KernelContext {
   readonly channels: ChannelTable;
   readonly restarts: Pick<ChannelRestarts, "isUnderWay" | "learnIncarnation">;
   readonly queue: Pick<TurnQueue, "addSystem">;
-  readonly state: NodeState;
-  readonly executed: number;
-  readonly durable: number;
-  note(note: Note): void;
 }
 
 /**
@@ -72,15 +64,12 @@ export class Introductions {
 
   /** Whether to greet the node that was dialled. Throws when it is not `peer`. */
   mayGreet(session: Session, peer: string): boolean {
-    const {
-      options: { peering },
-      channels,
-      durable,
-    } = this.#kernel;
+    const { options, channels, durable } = this.#kernel;
     const channel = channels.getOrCreate(peer);
     // If the peer also knows this node only by its address, it will close this connection. Learn its key now: there is
     // no later chance.
-    if (this.#checkKey(session, channel) === "pin" && !peering.keys.has(peer)) this.#learnKey(peer, session.key);
+    if (this.#checkKey(session, channel) === "pin" && !options.peering.keys.has(peer))
+      this.#learnKey(peer, session.key);
     // Do not greet the peer before the first contact is durable: the peer would start to send at once, and nothing may
     // be read from it until then.
     return channel.metTurn <= durable;
@@ -91,10 +80,8 @@ export class Introductions {
    * (protocol/pinning.ts).
    */
   #checkKey({ key, dialled }: Session, { peer, key: pinned }: Channel): KeyVerdict {
-    const {
-      options: { peering },
-      channels,
-    } = this.#kernel;
+    const { options, channels } = this.#kernel;
+    const { peering } = options;
     if (peering.key === "") return "known";
     if (key === peering.key)
       throw new MaceKenError("MK_PEER_NAME_TAKEN", `the address of ${peer} is this node's own address`, {
@@ -124,11 +111,8 @@ export class Introductions {
   }
 
   #pin(peer: string, key: string): void {
-    const {
-      channels,
-      executed,
-      options: { peering },
-    } = this.#kernel;
+    const { channels, executed, options } = this.#kernel;
+    const { peering } = options;
     const channel = channels.getOrCreate(peer);
     if (channel.key === key) return;
     channels.pin(channel, key, executed);

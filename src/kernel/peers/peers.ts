@@ -39,13 +39,9 @@ import { Dialling } from "./dialling.ts";
 import { InboxPressure } from "./inbox-pressure.ts";
 import { Introductions, type IntroductionPorts } from "./introductions.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
-import type { KernelCounters, KernelLimits } from "../contract/kernel-options.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 
 export interface PeerPorts extends IntroductionPorts {
-  readonly clock: { readonly now: number };
-  readonly counters: KernelCounters;
-  readonly limits: KernelLimits;
   readonly queue: Pick<TurnQueue, "addSystem" | "inboxes" | "lanes">;
   readonly resends: { calleeStarted(callee: string | undefined): void };
 }
@@ -77,7 +73,6 @@ export class Peers {
   /** By name, the version of the app that each other part of this node had on its last connection. */
   readonly partVersions = new Map<string, number>();
   readonly #kernel: PeerPorts;
-  readonly #emit: (effect: KernelEffect) => void;
   readonly #sessions = new Map<number, Session>();
   readonly #open = new Map<string, Session>();
   /**
@@ -113,10 +108,10 @@ export class Peers {
   /** The channel that has received messages in this step. All frames of a step are from one connection. */
   #receiving: Channel | undefined;
 
-  constructor(kernel: PeerPorts, emit: (effect: KernelEffect) => void) {
+  constructor(kernel: PeerPorts) {
+    const emit = (effect: KernelEffect): void => kernel.emit(effect);
     this.#kernel = kernel;
-    this.#emit = emit;
-    this.#pressure = new InboxPressure(kernel.limits, kernel.channels.inboxes, emit);
+    this.#pressure = new InboxPressure(kernel, kernel.channels.inboxes);
     this.#introductions = new Introductions(kernel, (peer) => this.closePeer(peer));
     this.#dialling = new Dialling(kernel.options.peering, kernel.limits, emit, (note) => kernel.note(note));
   }
@@ -204,7 +199,7 @@ export class Peers {
   #close(session: Session, error?: MaceKenError): void {
     if (error !== undefined) session.goodbye(error.code, error.message);
     this.#flushSession(session);
-    this.#emit({ kind: "close", connection: session.connection });
+    this.#kernel.emit({ kind: "close", connection: session.connection });
     this.#forget(session);
     if (session.dialled !== undefined && !this.#open.has(session.dialled)) this.#redial(session.dialled);
   }
@@ -362,7 +357,7 @@ export class Peers {
         if (type === partFrame) this.#meetPart(session, reader);
         else if (type === peerStartFrame) this.#kernel.resends.calleeStarted(reader.string());
         else if (type === forwardedFrame)
-          this.#emit({ kind: "passed", connection: session.connection, frame: reader.bytes });
+          this.#kernel.emit({ kind: "passed", connection: session.connection, frame: reader.bytes });
     }
   }
 
@@ -485,10 +480,10 @@ export class Peers {
     const { connection } = session;
     const part = indexOfPart(options.part, peer);
     if (part === undefined)
-      this.#emit({ kind: "admit", connection, maxFrameBytes: limits.maxMessageBytes + frameOverheadBytes });
+      this.#kernel.emit({ kind: "admit", connection, maxFrameBytes: limits.maxMessageBytes + frameOverheadBytes });
     else {
       session.introducePart(options.part!.count, state.version, state.sentBeforeRestore ?? 0);
-      this.#emit({ kind: "admit", connection, maxFrameBytes: partFrameBytes, part });
+      this.#kernel.emit({ kind: "admit", connection, maxFrameBytes: partFrameBytes, part });
       this.#watched.add(session);
     }
     this.#open.set(peer, session);
@@ -627,7 +622,7 @@ export class Peers {
 
   #flushSession(session: Session, more = false): void {
     if (session.output.length === 0) return;
-    this.#emit({ kind: "transmit", connection: session.connection, bytes: session.output.copy(), more });
+    this.#kernel.emit({ kind: "transmit", connection: session.connection, bytes: session.output.copy(), more });
     session.output.reset();
     // The rest follows when the transport has taken this batch, so a slow peer costs the memory of one batch only.
     if (more) session.congested = true;

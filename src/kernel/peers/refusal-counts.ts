@@ -1,8 +1,8 @@
 /** Counts and logs the messages that do not fit this app, so that its team notices a mismatch too. Nothing here is stored. */
 import type { MaceKenError } from "../../base/error.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { Note } from "../contract/kernel-effect.ts";
-import type { KernelCounters } from "../contract/kernel-options.ts";
 
 const noteIntervalMs = 60_000;
 /** A refusal is shown for this long, which is twice the longest pause of a held call. */
@@ -23,18 +23,12 @@ export interface RefusalTally {
   readonly lastAt: number;
 }
 
-export interface RefusalPorts {
-  readonly clock: { readonly now: number };
-  readonly counters: KernelCounters;
-  note(note: Note): void;
-}
-
 export class RefusalCounts {
-  readonly #ports: RefusalPorts;
+  readonly #ports: KernelContext;
   readonly #refusals = new Map<string, RefusalTally>();
   readonly #notedAt = new Map<string, number>();
 
-  constructor(ports: RefusalPorts) {
+  constructor(ports: KernelContext) {
     this.#ports = ports;
   }
 

@@ -8,15 +8,15 @@
 import { DueHeap } from "../../base/collections/due-heap.ts";
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
-import { type OperatedState, retryDeadLetter } from "../../executor/operator-turns.ts";
+import { retryDeadLetter } from "../../executor/operator-turns.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
 import { mismatchOf, nameOfLetter } from "../../turn/state/letter-inputs.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { isRetriedByNode } from "../../turn/work/letter-view.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { takeFirst } from "../../base/first-items.ts";
 import { recallStub, stubCounts, type StubLetter, stubsOnDisk, stubTagOf } from "../../turn/sorted/letter-entries.ts";
 
@@ -34,14 +34,10 @@ const pollMs = 10;
 /** A try that was not refused within this time counts as accepted. An operator pauses the tries for as long. */
 const refusalTimeoutMs = 5_000;
 
-export interface ResendPorts {
-  readonly state: NodeState;
-  readonly clock: { readonly now: number };
-  readonly executor: OperatedState;
+export interface ResendPorts extends KernelContext {
   readonly channels: Pick<ChannelTable, "get">;
   readonly peers: { reachOf(peer: string): { readonly state: string } };
   readonly queue: { addSystem(input: SystemInput): void; readonly inboxes: { wakeAll(): void } };
-  readonly memory: { readonly verdict: { readonly shortage?: string | undefined } };
 }
 
 interface Retry {
@@ -88,10 +84,8 @@ class RetryQueue {
 
   takeBatch(dueBy: number, isCurrent: (retry: Retry) => boolean): Retry[] {
     const { paused, due } = this;
-    for (let retry = paused.takeDue(dueBy); retry !== undefined; retry = paused.takeDue(dueBy)) {
-      if (!due.has(retry.owner)) due.set(retry.owner, new Queue());
-      due.get(retry.owner)!.push(retry);
-    }
+    for (let retry = paused.takeDue(dueBy); retry !== undefined; retry = paused.takeDue(dueBy))
+      due.getOrInsertComputed(retry.owner, () => new Queue()).push(retry);
     const batch: Retry[] = [];
     // The loop also visits the owners that it moves to the end.
     for (const [owner, retries] of due) {
@@ -172,8 +166,7 @@ export class ResendSchedule {
   }
 
   #queueOf(tag: string): RetryQueue {
-    if (!this.#queues.has(tag)) this.#queues.set(tag, new RetryQueue(tag, this.#startedAt));
-    return this.#queues.get(tag)!;
+    return this.#queues.getOrInsertComputed(tag, () => new RetryQueue(tag, this.#startedAt));
   }
 
   delete(letter: number): void {
@@ -294,13 +287,9 @@ export class ResendSchedule {
     const { state, clock, executor } = this.#ports;
     const { tag, pass } = queue;
     if (pass === undefined || pass.at > clock.now) return [];
-    let stubs: StubLetter[] = [];
-    try {
-      stubs = takeFirst(stubsOnDisk(executor.sleepers.store, tag, pass.after), maxBatchSize);
-    } catch (error) {
-      // The store has noted the error for operators, and the next pass tries again.
-      if (!(error instanceof MaceKenError)) throw error;
-    }
+    const read = (): StubLetter[] => takeFirst(stubsOnDisk(executor.sleepers.store, tag, pass.after), maxBatchSize);
+    // The store notes an error for operators, and the next pass tries again.
+    const stubs = unlessThrown(MaceKenError, read) ?? [];
     if (stubs.length > 0) pass.after = stubs.at(-1)!.input.id;
     else if (!state.sleep!.counts.has(tag)) queue.pass = undefined;
     else queue.pass = { ...pass, at: pass.at + queue.pauseAfter(pass.at, pass.since), after: -1 };

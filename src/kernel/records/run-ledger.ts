@@ -75,10 +75,7 @@ export class RunLedger {
     // Move the input to the end: the oldest are removed first.
     this.deaths.delete(fatal.input);
     this.deaths.set(fatal.input, deaths);
-    for (const input of this.deaths.keys()) {
-      if (this.deaths.size <= maxRemembered) break;
-      this.deaths.delete(input);
-    }
+    while (this.deaths.size > maxRemembered) this.deaths.delete(this.deaths.keys().next().value!);
   }
 
   // ---- in a snapshot

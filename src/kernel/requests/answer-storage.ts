@@ -21,27 +21,16 @@ import {
   longAnswerBytes,
 } from "../../turn/state/kept-answers.ts";
 import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
+import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 
-export interface AnswerLimits {
-  /**
-   * Memory for long answers. When they need more, they move into files; at eight times as much, no new key is accepted.
-   */
-  readonly answerMemoryBytes: number;
-  /** Bytes of long answers in memory, in their files and in sorted files together. */
-  readonly answersQuotaBytes: number;
-}
-
-export interface AnswerPorts {
-  state(): NodeState;
-  now(): number;
-  emit(effect: KernelEffect): void;
-  /** Answers a request from outside, as soon as the contents of the answer are durable. */
-  answer(request: number, outcome: Outcome<unknown>): void;
-  addSystem(input: SystemInput): void;
+export interface AnswerPorts extends KernelContext {
+  readonly queue: { addSystem(input: SystemInput): void };
   readonly unsentAnswers: UnsentAnswers;
+  emitWhenDurable(answer: Extract<KernelEffect, { kind: "answer" }>): void;
 }
 
 /** A file that is being written, and the answers in it, in order. */
@@ -51,7 +40,7 @@ interface Writing {
   readonly bytes: number;
 }
 
-/** If the disk is busy, long answers may take this many times `answerMemoryBytes`. */
+/** If the disk is busy, long answers may take this many times `answerMemoryBytes`. Then no new key is accepted. */
 const waitingFactor = 8;
 /**
  * The usual length of a file, so that reading an answer back is quick. Files are longer only while the disk is behind,
@@ -67,7 +56,7 @@ export class AnswerStorage {
   hasWork = true;
   /** How many requests have waited for their answer to be read from a file. */
   readCount = 0;
-  readonly #limits: AnswerLimits;
+  readonly #limits: KernelLimits;
   readonly #ports: AnswerPorts;
   /** Keys whose long answers were in memory when they were added, the oldest first. */
   readonly #inMemory = new Queue<string>();
@@ -79,14 +68,14 @@ export class AnswerStorage {
   #unconverted: Iterator<[string, KeyState]> | undefined;
   #isConversionQueued = false;
 
-  constructor(limits: AnswerLimits, ports: AnswerPorts) {
-    this.#limits = limits;
+  constructor(ports: AnswerPorts) {
+    this.#limits = ports.options.durable ? ports.limits : { ...ports.limits, answerMemoryBytes: Infinity };
     this.#ports = ports;
   }
 
   /** Called after birth or recovery. */
   begin(): void {
-    const state = this.#ports.state();
+    const state = this.#ports.state;
     const { answers, keys } = state;
     this.#lastFile = answers?.lastFile ?? 0;
     const mayHaveLongValues = state.usesFormatsOf === undefined;
@@ -119,7 +108,7 @@ export class AnswerStorage {
 
   /** Called when a turn has given a long answer. */
   kept(key: string): void {
-    const { keys } = this.#ports.state();
+    const { keys } = this.#ports.state;
     // Most answers in a client's session are soon acknowledged and dropped.
     for (let next = this.#inMemory.peek(); next !== undefined && !keys.has(next); next = this.#inMemory.peek())
       this.#inMemory.shift();
@@ -129,14 +118,14 @@ export class AnswerStorage {
 
   /** Whether the long answers in memory exceed their limit. */
   #isFull(): boolean {
-    const { answers } = this.#ports.state();
+    const { answers } = this.#ports.state;
     return answers !== undefined && answers.memoryBytes > this.#limits.answerMemoryBytes;
   }
 
   /** Called at the end of a step. Returns when to try again to write a file that could not be written, or Infinity. */
   flush(): number {
     const isFull = this.#isFull();
-    const mayWrite = this.#ports.now() >= this.#notBefore;
+    const mayWrite = this.#ports.clock.now >= this.#notBefore;
     if (isFull && this.#writing === undefined && mayWrite) this.#write();
     // If the disk has no room, the conversion of an earlier version's answers goes on all the same, because a full disk
     // must not keep the node from starting. As bytes, the answers take less memory, and none of the engine's heap.
@@ -149,7 +138,7 @@ export class AnswerStorage {
   // ---- from memory into files
 
   #write(): void {
-    const { keys, answers } = this.#ports.state();
+    const { keys, answers } = this.#ports.state;
     const enoughBytes = Math.max(fileBytes, answers!.memoryBytes / 4);
     const writer = new Writer(fileBytes);
     const moving: { key: string; bytes: Uint8Array }[] = [];
@@ -162,7 +151,7 @@ export class AnswerStorage {
       moving.push({ key, bytes });
     }
     if (moving.length === 0) {
-      this.#notBefore = this.#ports.now() + retryMs;
+      this.#notBefore = this.#ports.clock.now + retryMs;
       return;
     }
     const file = ++this.#lastFile;
@@ -175,16 +164,20 @@ export class AnswerStorage {
     const writing = this.#writing;
     if (writing?.file !== file) return;
     if (isKept) {
-      this.#ports.addSystem({ kind: "system", what: "long answers move to a file", run: () => this.#move(writing) });
+      this.#ports.queue.addSystem({
+        kind: "system",
+        what: "long answers move to a file",
+        run: () => this.#move(writing),
+      });
       return;
     }
     this.#writing = undefined;
-    this.#notBefore = this.#ports.now() + retryMs;
+    this.#notBefore = this.#ports.clock.now + retryMs;
     for (const { key } of writing.answers) this.#inMemory.push(key);
   }
 
   #move({ file, answers: moving, bytes }: Writing): void {
-    const state = this.#ports.state();
+    const state = this.#ports.state;
     const answers = touch(getOrCreateAnswers(state));
     let live = 0;
     for (const [at, answer] of moving.entries()) {
@@ -210,15 +203,10 @@ export class AnswerStorage {
     const file = Math.floor(position / answersInFile);
     this.readCount++;
     // The answer's own length is not known before it is read, so the length of its file stands for it.
-    this.#ports.unsentAnswers.add(this.#ports.state().answers?.files.get(file)?.bytes ?? 0);
-    const waiting = this.#reading.get(file);
-    const one = { request, at: position % answersInFile };
-    if (waiting !== undefined) {
-      waiting.push(one);
-      return;
-    }
-    this.#reading.set(file, [one]);
-    this.#ports.emit({ kind: "readAnswers", file });
+    this.#ports.unsentAnswers.add(this.#ports.state.answers?.files.get(file)?.bytes ?? 0);
+    const waiting = this.#reading.getOrInsert(file, []);
+    waiting.push({ request, at: position % answersInFile });
+    if (waiting.length === 1) this.#ports.emit({ kind: "readAnswers", file });
   }
 
   /** If the file cannot be read, only these requests fail, and the node continues. */
@@ -226,15 +214,18 @@ export class AnswerStorage {
     const waiting = this.#reading.get(file) ?? [];
     this.#reading.delete(file);
     if (!(bytes instanceof MaceKenError)) this.#ports.unsentAnswers.add(bytes.length * waiting.length);
-    for (const { request, at } of waiting)
-      this.#ports.answer(request, bytes instanceof MaceKenError ? { ok: false, error: bytes } : answerAt(bytes, at));
+    for (const { request, at } of waiting) {
+      const outcome: Outcome<unknown> =
+        bytes instanceof MaceKenError ? { ok: false, error: bytes } : answerAt(bytes, at);
+      this.#ports.emitWhenDurable({ kind: "answer", request, outcome });
+    }
   }
 
   // ---- directories of a version that kept every answer as a value
 
   #queueConversion(unconverted: Iterator<[string, KeyState]>): void {
     this.#isConversionQueued = true;
-    this.#ports.addSystem({
+    this.#ports.queue.addSystem({
       kind: "system",
       what: "long answers are sorted out",
       run: () => {
@@ -246,7 +237,7 @@ export class AnswerStorage {
 
   /** Converts the next batch of answers to bytes. Returns true when no answers are left. */
   #convertBatch(unconverted: Iterator<[string, KeyState]>): boolean {
-    const state = this.#ports.state();
+    const state = this.#ports.state;
     const answers = getOrCreateAnswers(state);
     const until = answers.memoryBytes + fileBytes;
     for (let visited = 0; visited < visitedPerTurn && answers.memoryBytes < until; visited++) {

@@ -5,14 +5,11 @@
  * after a crash.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { NodePart } from "../../base/part.ts";
+import { takeFirst } from "../../base/first-items.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { none } from "../../base/short-list.ts";
-import type { AppDefinition } from "../../service/app.ts";
-import type { Addressed } from "../../service/message-table.ts";
 import type { AnswersNeed, Need } from "../../turn/contract/turn-result.ts";
 import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
-import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { type Fence, fencedUpTo, fenceName } from "../../turn/state/fences.ts";
 import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
@@ -26,33 +23,19 @@ import {
 } from "../../turn/state/request-keys.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { IdempotencyMemory } from "./idempotency-memory.ts";
 import { LateCalls } from "./late-calls.ts";
 import { PageIdempotency } from "./page-idempotency.ts";
-import { type RequestApp, RequestQueue } from "./request-queue.ts";
-import { UnreadableIdempotency, type UnreadableKeysPorts } from "./unreadable-idempotency.ts";
+import { RequestQueue } from "./request-queue.ts";
+import { UnreadableIdempotency } from "./unreadable-idempotency.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 
-export interface RequestLimits {
-  readonly maxWaitingRequests: number;
-  readonly idempotencyKeepMs: number;
-}
-
-export interface RequestPorts extends UnreadableKeysPorts {
-  readonly state: NodeState;
-  readonly executor: {
-    readonly state: NodeState;
-    readonly sorted: SortedStore;
-    readonly facts: { refusalOfReserved(request: Addressed): MaceKenError | undefined };
-  };
-  readonly limits: RequestLimits;
-  readonly options: {
-    readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> & RequestApp;
-    readonly part?: NodePart | undefined;
-  };
+export interface RequestPorts extends KernelContext {
   readonly idempotencyMemory: IdempotencyMemory;
   readonly unsentAnswers: UnsentAnswers;
   /** Why the request's owner may begin no new work; undefined if it may. */
@@ -97,7 +80,7 @@ export class ClientRequests {
   readonly #waiters = new Map<string, number[]>();
   readonly #pageIdempotency = new PageIdempotency();
   readonly #ports: RequestPorts;
-  readonly #limits: RequestLimits;
+  readonly #limits: KernelLimits;
   readonly #answers: AnswerReader;
   readonly #app: RequestPorts["options"]["app"];
   readonly #memory: IdempotencyMemory;
@@ -279,15 +262,8 @@ export class ClientRequests {
 
   /** The entries of sorted files that the admission of the next `max` requests will read. */
   upcomingReads(max: number): string[] {
-    const reads: string[] = [];
-    let count = 0;
-    for (const request of this.queue) {
-      const key = keyOf(request);
-      if (key !== null) reads.push(...this.#onDisk.readsFor(key));
-      count++;
-      if (count === max) break;
-    }
-    return reads;
+    const keys = takeFirst(this.queue, max).map(keyOf);
+    return keys.flatMap((key) => (key === null ? [] : this.#onDisk.readsFor(key)));
   }
 
   /**
@@ -314,9 +290,7 @@ export class ClientRequests {
   }
 
   #join(key: string, request: number): void {
-    const waiters = this.#waiters.get(key);
-    if (waiters === undefined) this.#waiters.set(key, [request]);
-    else waiters.push(request);
+    this.#waiters.getOrInsert(key, []).push(request);
   }
 
   /**

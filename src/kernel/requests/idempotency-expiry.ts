@@ -1,17 +1,15 @@
 /** Lets idempotency keys and sessions expire, in system turns of a limited size. */
 import { expireOnDisk, oldestOnDiskAt } from "../../turn/sorted/idempotency-counts.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { expireKeys, oldestKeyAt } from "../../turn/state/request-keys.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 
 const intervalMs = 60_000;
 const expiredPerTurn = 10_000;
 
-export interface ExpiryPorts {
-  readonly state: NodeState;
+export interface ExpiryPorts extends KernelContext {
   readonly clock: KernelClock;
-  readonly limits: { readonly idempotencyKeepMs: number };
   readonly queue: { addSystem(input: SystemInput): void };
 }
 

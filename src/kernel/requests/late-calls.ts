@@ -49,8 +49,7 @@ export class LateCalls {
   add({ id, number }: CallNumber, state: NodeState, hasWaited: boolean): void {
     this.#keepsRanges ||= hasWaited;
     const key = sessionKey(id, number);
-    const call = this.#waiting.get(key) ?? { tries: 0, mayRun: false };
-    this.#waiting.set(key, call);
+    const call = this.#waiting.getOrInsert(key, { tries: 0, mayRun: false });
     call.tries++;
     if (state.keys.has(key)) return;
     const isAcknowledged = number <= (state.sessions.get(id)?.acknowledged ?? 0);

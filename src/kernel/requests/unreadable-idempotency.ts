@@ -1,20 +1,15 @@
 /** Reports that the idempotency keys in the sorted files cannot be read, so that a request cannot be admitted (K10). */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
-import type { Note } from "../contract/kernel-effect.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 
 const noteIntervalMs = 60_000;
 
-export interface UnreadableKeysPorts {
-  readonly clock: { readonly now: number };
-  note(note: Note): void;
-}
-
 export class UnreadableIdempotency {
-  readonly #ports: UnreadableKeysPorts;
+  readonly #ports: KernelContext;
   #noNoteBefore = 0;
 
-  constructor(ports: UnreadableKeysPorts) {
+  constructor(ports: KernelContext) {
     this.#ports = ports;
   }
 

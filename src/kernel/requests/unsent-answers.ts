@@ -6,6 +6,7 @@
  */
 import { Queue } from "../../base/queue.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 
 /** Smaller answers are not counted, because the memory guard's regular checks notice them in time (memory-use.ts). */
@@ -13,11 +14,8 @@ const minBytes = 4 * 1024;
 /** Sending an answer may make two copies of it, and the next turn probably makes another answer. */
 const copiesPerAnswer = 3;
 
-export interface UnsentAnswerPorts {
-  readonly limits: { readonly unsentAnswerBytes: number };
-  readonly memory: { makeRoom(bytes: number): void };
-  readonly executed: number;
-  readonly durable: number;
+export interface UnsentAnswerPorts extends KernelContext {
+  readonly memory: KernelContext["memory"] & { makeRoom(bytes: number): void };
   readonly queue: { resume(kind: "answers"): void };
   emitWhenDurable(answer: Extract<KernelEffect, { kind: "answer" }>): void;
 }

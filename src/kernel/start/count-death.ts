@@ -1,14 +1,10 @@
 /** At a start after a crash: blames the input or effect that the crash note names (poison-inputs.ts). */
-import type { Note } from "../contract/kernel-effect.ts";
-import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
 import { deathNote } from "../waiting/parking.ts";
 
-interface DeathPorts {
+interface DeathPorts extends KernelContext {
   readonly ledger: RunLedger;
-  readonly options: KernelOptions;
-  readonly limits: KernelLimits;
-  note(note: Note): void;
   readonly turns: { noteRun(event: RunEvent): void };
 }
 

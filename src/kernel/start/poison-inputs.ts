@@ -17,8 +17,8 @@ import { formatName } from "../../base/service-key.ts";
 import { handlerOf, requestOf } from "../../turn/contract/turn-input.ts";
 import type { RebuiltKey } from "../../turn/contract/turn-ports.ts";
 import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
 import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
 import { AssertionFailure } from "../../base/assert.ts";
@@ -42,15 +42,9 @@ export interface InputFilter {
   readonly isStopped?: true;
 }
 
-export interface PoisonInputPorts {
+export interface PoisonInputPorts extends KernelContext {
   readonly queue: TurnQueue;
   readonly ledger: RunLedger;
-  readonly state: NodeState;
-  readonly clock: { readonly now: number };
-  readonly executed: number;
-  readonly durable: number;
-  readonly lastId: number;
-  readonly limits: { readonly deathsBeforeParked: number; readonly watchedInputs: number };
   readonly turns: {
     /** Writes a record that contains only this event. */
     noteRun(event: RunEvent): void;

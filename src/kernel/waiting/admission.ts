@@ -156,11 +156,10 @@ export class OwnerAdmission {
   charge(): void {
     if (this.#running === undefined || this.#isRunningCharged) return;
     const { owner, source } = this.#running;
-    const allowance = this.#allowances.get(owner) ?? { usedTurns: 0, sources: new Set(), isOverdrawn: false };
+    const allowance = this.#allowances.getOrInsert(owner, { usedTurns: 0, sources: new Set(), isOverdrawn: false });
     allowance.isOverdrawn ||= this.#isUsedUp(owner, source);
     allowance.usedTurns++;
     allowance.sources.add(source);
-    this.#allowances.set(owner, allowance);
     this.#isRunningCharged = true;
   }
 }

@@ -5,20 +5,16 @@
  */
 import { span as exactSpan } from "../../base/span.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { KernelContext } from "../contract/kernel-context.ts";
 import type { KernelClock, TimerShift } from "../time/kernel-clock.ts";
 import type { TimeOfStep } from "../contract/kernel-input.ts";
-import type { Note } from "../contract/kernel-effect.ts";
 import type { RecordedTime } from "../time/time-away.ts";
 import type { TurnQueue } from "./turn-queue.ts";
 import { shiftOf } from "../../turn/sorted/sleeping-timers.ts";
 
-export interface KeeperPorts {
+export interface KeeperPorts extends KernelContext {
   readonly clock: KernelClock;
-  readonly state: NodeState;
   readonly queue: TurnQueue;
-  readonly lastId: number;
-  note(note: Note): void;
 }
 
 export class ClockKeeper {

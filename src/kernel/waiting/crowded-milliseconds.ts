@@ -40,9 +40,8 @@ export class CrowdedMilliseconds {
 
   #countWaking(ms: number): Millisecond {
     if (this.#seen.size > maxCountedMilliseconds) this.#seen.clear();
-    const seen = this.#seen.get(ms) ?? { wokenKeys: 0, isCrowded: false };
+    const seen = this.#seen.getOrInsert(ms, { wokenKeys: 0, isCrowded: false });
     seen.wokenKeys++;
-    this.#seen.set(ms, seen);
     return seen;
   }
 }

@@ -3,7 +3,7 @@ import { topOfName } from "../../base/service-key.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
 import type { PinnedBytes } from "./owner-load.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 
 const maxSamples = 2_000;
 /** An owner that a sample meets less often may have had bad luck, and is counted with the small ones. */
@@ -28,9 +28,7 @@ export function countPinned(
 ): Map<string, PinnedBytes> {
   const pinned = new Map<string, PinnedBytes>();
   const add = (owner: string, sort: keyof PinnedBytes, bytes: number): void => {
-    const known = pinned.get(owner) ?? { messages: 0, work: 0, effects: 0 };
-    known[sort] += bytes;
-    pinned.set(owner, known);
+    pinned.getOrInsert(owner, { messages: 0, work: 0, effects: 0 })[sort] += bytes;
   };
   for (const [owner, bytes] of estimate(effects, entryBytes.effect, ({ service = "", args }) => [service, args])) {
     add(owner, "work", bytes);
@@ -67,8 +65,7 @@ function* estimate<T>(
   for (const entry of sample(table, stride)) {
     const [service, args] = describe(entry);
     const owner = topOfName(service);
-    const sampled = owners.get(owner) ?? { count: 0, measuredBytes: 0 };
-    owners.set(owner, sampled);
+    const sampled = owners.getOrInsert(owner, { count: 0, measuredBytes: 0 });
     sampled.count++;
     if (sampled.count <= maxMeasured) sampled.measuredBytes += measureArguments(entry as object, args);
   }
@@ -96,16 +93,6 @@ const measured = new WeakMap<object, number>();
 
 /** The stored size of the arguments of an effect or a message. */
 export function measureArguments(entry: object, args: readonly unknown[]): number {
-  if (!measured.has(entry)) measured.set(entry, lengthIfSendable(args));
-  return measured.get(entry)!;
-}
-
-/** A message of the node to itself may have objects of the state, such as a dead letter that is retried. They count as nothing. */
-function lengthIfSendable(args: readonly unknown[]): number {
-  try {
-    return lengthOfArguments(args);
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return 0;
-  }
+  // A message of the node to itself may have objects of the state, such as a dead letter that is retried. They count as nothing.
+  return measured.getOrInsertComputed(entry, () => unlessThrown(MaceKenError, () => lengthOfArguments(args)) ?? 0);
 }

@@ -134,11 +134,13 @@ export class Producers {
     }
     const { owner, source, cause } = turn;
     const production = this.#productions.get(owner) ?? this.#addProduction(owner);
-    const chain = this.#chainOf(call) ?? new Producer(owner);
+    const newProducer = (): Producer => new Producer(owner);
+    const chain = this.#chainOf(call) ?? newProducer();
     // A timer that has only started a loop is not the cause of all that the loop sends.
     const causes = [chain, ...(inherited ?? []).filter((each) => each.owner !== owner)];
-    if (cause === "ownMessage") causes.push(producerIn(production.messages, source, owner));
-    if (timer !== undefined) causes.push(production.allTimers, producerIn(production.timers, timer.method, owner));
+    if (cause === "ownMessage") causes.push(production.messages.getOrInsertComputed(source, newProducer));
+    if (timer !== undefined)
+      causes.push(production.allTimers, production.timers.getOrInsertComputed(timer.method, newProducer));
     this.#running = { causes, own: { ...turn, chain } };
   }
 
@@ -196,10 +198,4 @@ export class Producers {
     production.pausedUntil = now + production.nextPauseMs;
     production.nextPauseMs *= pauseGrowth;
   }
-}
-
-function producerIn(producers: Map<string, Producer>, method: string, owner: string): Producer {
-  const producer = producers.get(method) ?? new Producer(owner);
-  producers.set(method, producer);
-  return producer;
 }

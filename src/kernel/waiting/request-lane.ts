@@ -14,7 +14,8 @@ import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
-import { type ClientRequests, keyOf, type RequestLimits } from "../requests/client-requests.ts";
+import type { KernelLimits } from "../contract/kernel-options.ts";
+import { type ClientRequests, keyOf } from "../requests/client-requests.ts";
 import type { RequestQueue } from "../requests/request-queue.ts";
 import type { Condition } from "./conditions.ts";
 import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
@@ -28,7 +29,7 @@ const maxYieldMs = 10;
 export interface RequestLanePorts {
   readonly requests: ClientRequests;
   readonly turns: NeedPorts;
-  readonly limits: RequestLimits;
+  readonly limits: KernelLimits;
   readonly watch: TurnWatch | undefined;
   state(): NodeState;
   now(): number;

@@ -74,13 +74,9 @@ export class WaitingInputs {
   get dueTimers(): DueTimers {
     const now = this.#ports.now();
     const asleep = [...this.#dueAsleep(now)];
-    let count = 0;
-    let oldestAt = Infinity;
-    for (const { dueAt } of [...this.#dueAwake(this.#ports.state(), now), ...asleep]) {
-      count++;
-      oldestAt = Math.min(oldestAt, dueAt);
-    }
-    return { count, asleep: asleep.length, oldestAt: count === 0 ? undefined : oldestAt };
+    const due = [...this.#dueAwake(this.#ports.state(), now), ...asleep];
+    const oldestAt = due.reduce((oldest, { dueAt }) => Math.min(oldest, dueAt), Infinity);
+    return { count: due.length, asleep: asleep.length, oldestAt: due.length === 0 ? undefined : oldestAt };
   }
 
   #dueAwake({ timers }: NodeState, now: number): Iterable<{ readonly dueAt: number }> {
