@@ -58,8 +58,7 @@ const compiledAsyncTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
 const known = new WeakMap<object, ParameterList>();
 
 export function parametersOf(method: object): ParameterList {
-  if (!known.has(method)) known.set(method, listOf(parameterTexts(method), method));
-  return known.get(method)!;
+  return known.getOrInsertComputed(method, () => listOf(parameterTexts(method), method));
 }
 
 /** The parameters that take the arguments of `this.turn.outside`. */

@@ -36,12 +36,7 @@ export function countDelete(table: Table, key: unknown): number {
   deletesUntilSample--;
   if (deletesUntilSample > 0) return 0;
   deletesUntilSample = sampleInterval;
-  return addSample(table, typeof key === "object" && key !== null ? standInFor(key) : key);
-}
-
-function standInFor(key: object): symbol {
-  if (!standIns.has(key)) standIns.set(key, Symbol());
-  return standIns.get(key)!;
+  return addSample(table, typeof key === "object" && key !== null ? standIns.getOrInsert(key, Symbol()) : key);
 }
 
 function addSample(table: Table, key: unknown): number {

@@ -145,12 +145,13 @@ export class GrowthGuard {
   }
 
   #historyOf(collection: object, size: number): History {
-    let history = this.#histories.get(collection);
-    if (history === undefined) {
-      history = { allowedSize: size + sizeTolerance, checkedBytes: 0, isChurning: false, refusedBytes: 0 };
-      this.#histories.set(collection, history);
-    }
-    return history;
+    const allowedSize = size + sizeTolerance;
+    return this.#histories.getOrInsert(collection, {
+      allowedSize,
+      checkedBytes: 0,
+      isChurning: false,
+      refusedBytes: 0,
+    });
   }
 
   #requireTable(history: History, what: string, bytes: number): void {

@@ -7,17 +7,12 @@
  */
 import { assert } from "../../base/assert.ts";
 import { KeyOrder } from "./key-order.ts";
+import type { KeyedAccess } from "./keyed-changes.ts";
 
 type Method = (this: object, ...args: unknown[]) => unknown;
 type Methods = Record<string | symbol, Method>;
 
-interface Table {
-  readonly collection: object;
-  readonly hasValues: boolean;
-  has(key: unknown): boolean;
-  get(key: unknown): unknown;
-  moveToEnd(keys: readonly unknown[], start: number, end: number): void;
-}
+type Table = Pick<KeyedAccess, "collection" | "hasValues" | "has" | "get" | "moveToEnd">;
 
 const { apply } = Reflect;
 const mapKeys = Map.prototype.keys;

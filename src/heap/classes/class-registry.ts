@@ -128,9 +128,7 @@ function indexed(): typeof index {
     // Skip the class for encoded values (encoded-values.ts) of another copy of maceken, which the loader has compiled.
     // This copy has its own.
     if (record.info?.codec === undefined && isContentName(record.name)) continue;
-    const namesakes = index.byName.get(record.name);
-    if (namesakes === undefined) index.byName.set(record.name, [record]);
-    else namesakes.push(record);
+    index.byName.getOrInsert(record.name, []).push(record);
     for (const name of record.info?.former?.names ?? []) index.byFormerName.set(name, record);
   }
   unindexed = [];
@@ -269,8 +267,7 @@ export class StandInRecord extends ClassRecord {
     if (names.every((name) => known.includes(name))) return;
     const all = [...new Set([...known, ...names])];
     // New names come last, so the values that objects already have keep their positions.
-    const kept = this.#kept.get(className) ?? new WeakMap<object, readonly unknown[]>();
-    this.#kept.set(className, kept);
+    const kept = this.#kept.getOrInsert(className, new WeakMap());
     this.#privates.set(
       className,
       new ClassRecord(this.type, className, {

@@ -339,10 +339,7 @@ export function hashOfFrozen(constant: object): string {
       const component = value as object;
       const name = refAddress(component) ?? instanceOf(component)?.name;
       if (name !== undefined) writer.string(name);
-      else {
-        if (!numbers.has(component)) numbers.set(component, numbers.size);
-        writer.uint(numbers.get(component)!);
-      }
+      else writer.uint(numbers.getOrInsert(component, numbers.size));
     }
   }
   return hash53(writer.view()).toString(36);

@@ -21,12 +21,7 @@ const known = new WeakMap<ClassRecord, ReadonlyMap<string, Constructed>>();
 
 /** The fields that the constructors of a class and its ancestors make, without those that have an initialiser in the class. */
 export function constructedBy(type: ClassRecord): ReadonlyMap<string, Constructed> {
-  let found = known.get(type);
-  if (found === undefined) {
-    found = findConstructed(type);
-    known.set(type, found);
-  }
-  return found;
+  return known.getOrInsertComputed(type, findConstructed);
 }
 
 function findConstructed({ chain }: ClassRecord): ReadonlyMap<string, Constructed> {

@@ -3,6 +3,7 @@
  * refers to, for `inspect`. It writes into a scratch buffer and does not change the heap. For use between turns, on
  * persistent objects.
  */
+import { unlessThrown } from "../../base/error.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
@@ -24,12 +25,8 @@ export class ImageMeter extends ImageWriter {
     this.writer.reset();
     this.writer.uint(idOf(object));
     this.writeShape(shape);
-    try {
-      this.writeContent(object, shape);
-    } catch (error) {
-      // An untracked write put a value there that cannot persist. Return the size up to that value.
-      if (!(error instanceof Refused)) throw error;
-    }
+    // If an untracked write put a value there that cannot persist, this is the size up to that value.
+    unlessThrown(Refused, () => this.writeContent(object, shape));
     if (shape.kind === "typedArray") this.#references.push((object as ArrayBufferView).buffer);
     return { bytes: this.writer.length, references: this.#references };
   }

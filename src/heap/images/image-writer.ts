@@ -98,7 +98,9 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   protected abstract writeReference(object: object, id: number): void;
 
   /** Writes the shape's number, with its definition when the reader does not know it yet. */
-  protected abstract writeShape(shape: Shape): void;
+  protected writeShape(shape: Shape): void {
+    this.writeShapeNumber(shape, false);
+  }
 
   writeSlot(value: unknown): void {
     const { writer } = this;

@@ -16,7 +16,6 @@ import { ArrayChanges } from "../changes/array-changes.ts";
 import { touch } from "../changes/barrier.ts";
 import type { ByteChanges } from "../changes/byte-changes.ts";
 import type { DictionaryChanges } from "../changes/dictionary-changes.ts";
-import type { GrowthGuard } from "../changes/growth-guard.ts";
 import { forgetOrder } from "../changes/key-order.ts";
 import type { KeyedChanges } from "../changes/keyed-changes.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
@@ -51,12 +50,7 @@ const joinedTextBytes = 32;
 
 const trackedNames = { map: "Map", set: "Set", date: "Date", regexp: "RegExp" };
 
-/** What the writer of patches needs to know about a heap. */
-export interface PatchedHeap extends ImagedHeap {
-  readonly growth: GrowthGuard;
-}
-
-export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWriter {
+export class PatchWriter extends ImageWriter implements ChangeWriter {
   /** The objects announced in this patch, whose contents follow in this order, and their shapes. */
   readonly #made: object[] = [];
   readonly #madeShapes: Shape[] = [];
@@ -79,7 +73,7 @@ export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWrite
   #mayBeForgotten = false;
   #mayBeStale = false;
 
-  constructor(heap: PatchedHeap) {
+  constructor(heap: ImagedHeap) {
     super(noWriter, heap);
   }
 

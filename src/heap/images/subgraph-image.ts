@@ -110,10 +110,6 @@ export class SubgraphImageWriter extends ImageWriter<SnapshottedHeap> {
     if (id === undefined) this.#announce(copied, constant?.shape ?? shapeIn(copied)!, true);
     else this.writeId(id);
   }
-
-  protected override writeShape(shape: Shape): void {
-    this.writeShapeNumber(shape, false);
-  }
 }
 
 /**

@@ -11,7 +11,7 @@ import { Writer } from "../../codec/writer.ts";
 import { KeyedChanges } from "../changes/keyed-changes.ts";
 import { canHaveChildren, visitChildren } from "../classes/children.ts";
 import { isPersistent } from "../objects/mark.ts";
-import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
+import { areSame, firstPropertyShape, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { shapeOf, usualShapeOf } from "./storable-shape.ts";
 
@@ -201,10 +201,6 @@ class UnstoredWriter extends ImageWriter {
     if (defines) this.#shapesDefined++;
     this.writeShapeNumber(shape, defines);
   }
-}
-
-function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.length === b.length && a.every((value, at) => Object.is(value, b[at]));
 }
 
 function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {

@@ -155,9 +155,7 @@ export function readArrayChanges(reader: Reader, readSlot: ReadSlot, array: unkn
 function readPiece(reader: Reader, readSlot: ReadSlot, array: unknown[] | undefined): void {
   const start = reader.uint();
   const gone = reader.uint();
-  const count = reader.count();
-  const values: unknown[] = [];
-  for (let i = 0; i < count; i++) values.push(readSlot());
+  const values = reader.list(readSlot);
   if (array === undefined) return;
   if (start + gone > array.length) reader.fail("a piece behind the end");
   const tail = array.slice(start + gone);

@@ -94,9 +94,7 @@ function isUnrelatedNamesake(
     );
   const before = certain(stored);
   const now = certain(declared);
-  const isWithin = (some: ReadonlySet<string>, all: ReadonlySet<string>): boolean =>
-    [...some].every((field) => all.has(field));
-  return !isWithin(now, before) && !isWithin(before, now);
+  return !now.isSubsetOf(before) && !before.isSubsetOf(now);
 }
 
 /** The current name of a stored class; the stored name if the program does not have the class. */

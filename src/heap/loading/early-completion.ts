@@ -30,9 +30,7 @@ export class EarlyCompletion {
   /** What `complete` does for the objects of the shape. */
   stepOf(shape: Shape): EarlyStep {
     if (shape.integrity === 0 && (shape.record?.volatiles.size ?? 0) === 0) return "none";
-    const step = this.#steps.get(shape) ?? chooseStep(shape);
-    this.#steps.set(shape, step);
-    return step;
+    return this.#steps.getOrInsertComputed(shape, chooseStep);
   }
 
   /** Call it when the object has its content and its decoded values, and again after each change. */

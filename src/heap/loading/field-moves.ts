@@ -38,12 +38,7 @@ const known = new WeakMap<Shape, FieldMoves>();
 
 export function movesOf(shape: Shape): FieldMoves {
   if (shape.record === undefined || shape.record.renamedFields.length === 0) return noMoves;
-  let moves = known.get(shape);
-  if (moves === undefined) {
-    moves = findMoves(shape, shape.record);
-    known.set(shape, moves);
-  }
-  return moves;
+  return known.getOrInsertComputed(shape, findMoves);
 }
 
 /** Whether the first turn has to apply `renamedFields` to objects of the shape. */
@@ -52,7 +47,8 @@ export function hasMoves(shape: Shape): boolean {
   return moved.length + deleted.length > 0 || error !== undefined;
 }
 
-function findMoves(shape: Shape, type: ClassRecord): FieldMoves {
+function findMoves(shape: Shape): FieldMoves {
+  const type = shape.record!;
   const moved: FieldMove[] = [];
   const deleted: string[] = [];
   const blocked: { from: string; to: string }[] = [];

@@ -247,15 +247,8 @@ export class OutdatedObjects {
   }
 
   #keysOf(record: ClassRecord): ReadonlySet<string> {
-    let keys = this.#keys.get(record);
-    if (keys === undefined) {
-      keys =
-        record.assignsFields || constructedBy(record).size > 0
-          ? this.#table.keysOf(record, this.#past.shapeCount)
-          : new Set<string>();
-      this.#keys.set(record, keys);
-    }
-    return keys;
+    if (!record.assignsFields && constructedBy(record).size === 0) return new Set();
+    return this.#keys.getOrInsertComputed(record, () => this.#table.keysOf(record, this.#past.shapeCount));
   }
 
   #missingIn(shape: Shape): MissingFields {

@@ -82,8 +82,4 @@ export class SubgraphEditor extends ImageWriter {
     this.#ids.set(object, this.#ids.size + 1);
     this.announceNew(object, this.#ids.size, shape);
   }
-
-  protected override writeShape(shape: Shape): void {
-    this.writeShapeNumber(shape, false);
-  }
 }

@@ -38,14 +38,8 @@ function isUncertain(name: string): boolean {
 }
 
 function byCertainPrefix(names: readonly string[], isUnnamed: boolean): ReadonlyMap<string, string[]> {
-  const pieces = new Map<string, string[]>();
-  for (const name of names) {
-    const piece = isUnnamed ? (name.endsWith("?") ? "?" : "") : name.replace(/~?_?\d*(\??)$/, "$1");
-    const known = pieces.get(piece);
-    if (known === undefined) pieces.set(piece, [name]);
-    else known.push(name);
-  }
-  return pieces;
+  if (isUnnamed) return Map.groupBy(names, (name) => (name.endsWith("?") ? "?" : ""));
+  return Map.groupBy(names, (name) => name.replace(/~?_?\d*(\??)$/, "$1"));
 }
 
 function ambiguous(className: string, piece: string): MaceKenError {

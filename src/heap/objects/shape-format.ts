@@ -109,8 +109,5 @@ function writeStrings(writer: Writer, strings: readonly string[]): void {
 }
 
 function readStrings(reader: Reader): string[] {
-  const strings: string[] = [];
-  const count = reader.count();
-  for (let i = 0; i < count; i++) strings.push(reader.string());
-  return strings;
+  return reader.list(() => reader.string());
 }

@@ -552,6 +552,10 @@ function sameClasses(a: readonly StoredClass[], b: readonly StoredClass[]): bool
   );
 }
 
+export function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
+  return a.length === b.length && a.every((value, at) => Object.is(value, b[at]));
+}
+
 function slotText(kind: Kind, keys: readonly string[], integrity: Integrity, attributes: string): string {
   return `${kind}${integrity}${attributes}${JSON.stringify(keys)}`;
 }

@@ -20,8 +20,7 @@ export class ReachableCollections {
 
   includes(collection: object, services: readonly object[]): boolean {
     return [this.#ofModules, ...services].some((root) => {
-      const reached = this.#byRoot.get(root) ?? reachableFrom(root);
-      this.#byRoot.set(root, reached);
+      const reached = this.#byRoot.getOrInsertComputed(root, reachableFrom);
       return reached === "all" || reached.has(collection);
     });
   }

@@ -3,6 +3,7 @@ import { isRedefined } from "../classes/unusual-objects.ts";
 import { shapeIn, stateOf } from "../objects/mark.ts";
 import { OwnBefore } from "../objects/own-before.ts";
 import { ownNames } from "../objects/own-properties.ts";
+import { areSame } from "../objects/shapes.ts";
 
 /**
  * Whether the object has volatile fields, and all its other fields are as the turn has found them. False if it is among the first
@@ -19,8 +20,4 @@ export function hasOnlyVolatileWrites(object: object, dirtyCount: number): boole
   return (
     areSame(now.values, before.values) && now.privates.every((values, at) => areSame(values, before.privates[at]!))
   );
-}
-
-function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.length === b.length && a.every((value, at) => Object.is(value, b[at]));
 }

@@ -161,9 +161,7 @@ class PartCounts<T> {
   readonly #byPart = new Map<number, Map<T, number>>();
 
   of(part: number): Map<T, number> {
-    const counts = this.#byPart.get(part) ?? new Map<T, number>();
-    this.#byPart.set(part, counts);
-    return counts;
+    return this.#byPart.getOrInsertComputed(part, () => new Map());
   }
 
   add(part: number, thing: T): void {
@@ -282,9 +280,7 @@ export class EntryDivider {
   }
 
   #shareOf(part: number): IdempotencyShare {
-    const share = this.#shares.get(part) ?? new IdempotencyShare(this.#whole);
-    this.#shares.set(part, share);
-    return share;
+    return this.#shares.getOrInsertComputed(part, () => new IdempotencyShare(this.#whole));
   }
 
   /** Leaves out the rows of removed lists, and part 0's copies of other parts' rows. */

@@ -251,13 +251,7 @@ export class WorkOwners {
 
   #set(object: object, part: number): void {
     const id = idOf(object);
-    const number = Math.floor(id / idsInPage);
-    let page = this.#pages.get(number);
-    if (page === undefined) {
-      page = new Map();
-      this.#pages.set(number, page);
-    }
-    page.set(id, part);
+    this.#pages.getOrInsertComputed(Math.floor(id / idsInPage), () => new Map()).set(id, part);
   }
 }
 

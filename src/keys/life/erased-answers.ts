@@ -95,7 +95,5 @@ function deleteIfExpired(store: SortedStore, entryKey: string, expiredUpTo: numb
 }
 
 function erasedOutcome(turn: ActiveTurn): Outcome<unknown> {
-  const outcome = outcomes.get(turn) ?? tombstoneOutcome(false);
-  outcomes.set(turn, outcome);
-  return outcome;
+  return outcomes.getOrInsertComputed(turn, () => tombstoneOutcome(false));
 }

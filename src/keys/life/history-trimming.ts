@@ -64,12 +64,7 @@ export interface TrimBatch {
 export function planTrimming(node: TrimmedNode, range: KeyRange, expiredBefore: number, damaged: OnDamage): TrimBatch {
   const { store } = node.sleepers;
   const entries = firstEntryKeys(store, range, entriesPerBatch, damaged);
-  const histories = new Map<string, string[]>();
-  for (const entry of entries) {
-    const name = nameInHistoryKey(entry);
-    if (!histories.has(name)) histories.set(name, []);
-    histories.get(name)!.push(entry);
-  }
+  const histories = Map.groupBy(entries, (entry) => nameInHistoryKey(entry));
   const unfinished = entries.length === entriesPerBatch ? nameInHistoryKey(entries.at(-1)!) : undefined;
   const batch: TrimBatch = { deleted: [], next: unfinished && historyRange(unfinished).below };
   for (const [name, first] of histories) {

@@ -13,16 +13,12 @@ import { shellWord } from "../../base/visible-text.ts";
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
 
 function creatingMessagesOf(type: ServiceClass): readonly string[] {
-  if (!creatingMessages.has(type)) {
-    const names = Object.keys(type.messages ?? {}).filter((name) => entryOf(type, name)?.creates === true);
-    creatingMessages.set(type, names);
-  }
-  return creatingMessages.get(type)!;
+  return Object.keys(type.messages ?? {}).filter((name) => entryOf(type, name)?.creates === true);
 }
 
 /** For a key that does not exist. Errors: MK_NO_SUCH_KEY if the class has messages with `creates`, and this is none of them. */
 export function requireCreating(type: ServiceClass, request: RequestMessage): void {
-  const creating = creatingMessagesOf(type);
+  const creating = creatingMessages.getOrInsertComputed(type, creatingMessagesOf);
   if (creating.length === 0) return;
   // A service may send itself any of its methods. For other senders, an unknown message is the better explanation.
   const isToItself = request.sender.kind === "self" && request.sender.name !== undefined;

@@ -20,9 +20,7 @@ export class LeftOutKeys {
 
   /** The key gets no rows in the list. */
   add(list: DeclaredList, name: string, error: MaceKenError, toRepair: MissingKeys["toRepair"]): void {
-    const missing = this.#missing.get(list) ?? { names: new Set<string>(), error, toRepair };
-    missing.names.add(name);
-    this.#missing.set(list, missing);
+    this.#missing.getOrInsert(list, { names: new Set(), error, toRepair }).names.add(name);
   }
 
   hasFailed(list: DeclaredList, name: string): boolean {

@@ -119,8 +119,7 @@ export class ListPass {
   // ---- keys that go first
 
   #stepOfSample(turn: ActiveTurn, kind: KindDefinition): void {
-    const names = this.#samples.get(kind) ?? sampleDueKeys(turn.state, this.#lists, kind);
-    this.#samples.set(kind, names);
+    const names = this.#samples.getOrInsertComputed(kind, () => sampleDueKeys(turn.state, this.#lists, kind));
     if (!this.#stepOfNames(turn, kind, names)) return;
     for (const { id } of kind.lists) {
       const { comparison } = storedList(turn.state, id);

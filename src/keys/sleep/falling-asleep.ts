@@ -395,9 +395,7 @@ export class FallingAsleep {
   }
 
   #noteStuck(reason: AwakeReason, name: string, object?: object): undefined {
-    const known = this.stuck.get(reason);
-    if (known === undefined) this.stuck.set(reason, { count: 1, name, object });
-    else known.count++;
+    this.stuck.getOrInsert(reason, { count: 0, name, object }).count++;
   }
 
   /** In the turn that lists the file. Returns the keys that have left the heap. */

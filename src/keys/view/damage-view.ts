@@ -1,6 +1,6 @@
 /** The part of the view of keys that concerns damage: the files that have it, what is lost, and what unreadable keys have left behind. */
 import type { MaceKenError } from "../../base/error.ts";
-import type { Scan } from "../../base/first-items.ts";
+import { type Scan, takeFirst } from "../../base/first-items.ts";
 import { type KeyRange, type LostRange, lostMarks, rangeInMarkKey } from "../../base/sorted-files.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { allRowEntries } from "../../lists/rows/row-entries.ts";
@@ -66,9 +66,8 @@ export class DamageView {
 
   *#entriesIn({ from, below }: KeyRange): Iterable<[key: string, value: Uint8Array]> {
     for (let next = from; ;) {
-      const page: [string, Uint8Array][] = [];
-      for (const entry of this.#source.sleepers.store.scan({ from: next, below }, () => {}))
-        if (page.push(entry) === pageEntries) break;
+      const entries = this.#source.sleepers.store.scan({ from: next, below }, () => {});
+      const page = takeFirst(entries, pageEntries);
       yield* page;
       if (page.length < pageEntries) return;
       next = `${page.at(-1)![0]}\0`;

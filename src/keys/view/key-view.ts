@@ -3,7 +3,7 @@
  * files, and the view gives the same answers for both. It wakes no key and needs no app, so it also serves standbys and stopped nodes.
  * Counting reads no file. All other methods may wait for the disk, and throw MK_LOG_DAMAGED.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
 import type { FieldFilter } from "../../heap/loading/subgraph-reader.ts";
 import { type KindDefinition, Kinds } from "../../service/kinds.ts";
@@ -252,15 +252,10 @@ export class KeyView {
   readLockedSleeper(name: string): KeyContent | undefined {
     const { state, sleepers } = this.#source;
     if (countTags(state, sleeperTag.locked) === 0 || state.keyed!.has(name)) return undefined;
-    try {
+    return unlessThrown(MaceKenError, () => {
       const sleeper = sleepers.find(name);
-      return sleeper?.tags.includes(sleeperTag.locked) === true
-        ? new SleepingKey(this.#source, sleeper).read()
-        : undefined;
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return undefined;
-    }
+      return sleeper?.tags.includes(sleeperTag.locked) ? new SleepingKey(this.#source, sleeper).read() : undefined;
+    });
   }
 
   /** Scans the node's tables. The suspended calls are in `key.calls()`. */

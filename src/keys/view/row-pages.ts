@@ -4,7 +4,7 @@
  */
 import type { Sortable } from "../../service/list.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
+import { compareTexts, FirstItems, type Scan, takeFirst } from "../../base/first-items.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { KindDefinition, Kinds } from "../../service/kinds.ts";
@@ -101,13 +101,8 @@ export async function firstRows(
 function readBatch(store: SortedStore, list: StoredList, index: RowSource | undefined, range: Range): string[] {
   const { from, below, reverse, limit } = range;
   const rows = index?.[reverse ? "last" : "first"](limit, from, below) ?? [];
-  const maxLength = rows.length + limit;
-  for (const row of scanRowsOnDisk(store, list, { from, below, reverse })) {
-    rows.push(row);
-    if (rows.length === maxLength) break;
-  }
-  rows.sort();
-  return (reverse ? rows.reverse() : rows).slice(0, limit);
+  const all = rows.concat(takeFirst(scanRowsOnDisk(store, list, { from, below, reverse }), limit)).sort();
+  return (reverse ? all.reverse() : all).slice(0, limit);
 }
 
 function searchOf({ list, search = "" }: RowQuery): TextSearch | undefined {

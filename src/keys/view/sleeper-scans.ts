@@ -2,6 +2,7 @@
  * The part of the view of keys that only concerns sleepers. A listing of timers or calls takes the heap's tables as they are, but cannot
  * decode a million keys at once, so it reads sleepers in one of these orders for as long as it can afford. Counting reads no file.
  */
+import { takeFirst } from "../../base/first-items.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { countSleepers, countTags } from "../sleep/sleeper-work.ts";
 import { countDueKeys, isFrameTag } from "../../turn/sorted/code-tags.ts";
@@ -148,11 +149,7 @@ export class SleeperScans {
   *byOldestCall(maxCalls: number): Generator<FoundSleeper, void> {
     const { state, sleepers } = this.#source;
     if (state.sleep === undefined) return;
-    const names: string[] = [];
-    for (const [, bytes] of sleepers.store.scan(allCalls)) {
-      names.push(decodeTexts(bytes)[0]!);
-      if (names.length === maxCalls) break;
-    }
+    const names = takeFirst(sleepers.store.scan(allCalls), maxCalls).map(([, bytes]) => decodeTexts(bytes)[0]!);
     for (const name of new Set(names)) yield* this.#named(name);
   }
 
