@@ -79,12 +79,7 @@ function keysBehind({ isBehind, last }: CollectionCursor, collection: Collection
 function watch(cursor: CollectionCursor): null {
   const { collection } = cursor;
   if (collection === null) return null;
-  let known = cursors.get(collection);
-  if (known === undefined) {
-    known = new Set();
-    cursors.set(collection, known);
-  }
-  known.add(new WeakRef(cursor));
+  cursors.getOrInsertComputed(collection, () => new Set()).add(new WeakRef(cursor));
   return null;
 }
 

@@ -11,10 +11,7 @@ const passages = new WeakMap<Error, { readonly facts: FunctionFacts; readonly at
 /** Records that the error was thrown at the frame's await, and not caught in that function. */
 export function notePassage(error: unknown, frame: CallFrame): void {
   if (!(error instanceof Error)) return;
-  const known = passages.get(error);
-  const passage = { facts: frame.$facts, at: frame.$at };
-  if (known === undefined) passages.set(error, [passage]);
-  else known.push(passage);
+  passages.getOrInsert(error, []).push({ facts: frame.$facts, at: frame.$at });
 }
 
 /** The error's stack, followed by the waiting functions that it passed through. */

@@ -91,8 +91,7 @@ export function storedSiteOf(frame: CallFrame): AwaitSite | undefined {
 const storedFunctions = new WeakMap<readonly string[], StoredFunction>();
 
 function storedFunctionOf(record: StandInRecord, notes: readonly string[]): StoredFunction {
-  if (!storedFunctions.has(notes)) storedFunctions.set(notes, new StoredFunction(record, notes));
-  return storedFunctions.get(notes)!;
+  return storedFunctions.getOrInsertComputed(notes, () => new StoredFunction(record, notes));
 }
 
 class StoredFunction {

@@ -14,9 +14,6 @@ interface Resource {
   readonly waits: boolean;
 }
 
-const disposeName: symbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
-const asyncDisposeName: symbol = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
-
 export class UsingScope {
   readonly resources: Resource[] = [];
   hasFailed = false;
@@ -87,32 +84,15 @@ function add(scope: UsingScope, value: unknown, waits: boolean): unknown {
 }
 
 function fail(scope: UsingScope, reason: unknown): void {
-  if (!scope.hasFailed) {
-    scope.e = reason;
-    return;
-  }
-  const Suppressed = suppressedErrorClass();
-  const earlier = scope.error;
-  scope.e = Suppressed
-    ? new Suppressed(reason, earlier)
-    : Object.assign(new Error("An error was suppressed during disposal."), {
-        name: "SuppressedError",
-        error: reason,
-        suppressed: earlier,
-      });
-}
-
-/** Not every browser has this class. A polyfill may add it at any time. */
-function suppressedErrorClass(): (new (error: unknown, suppressed: unknown) => Error) | undefined {
-  return (globalThis as { SuppressedError?: new (error: unknown, suppressed: unknown) => Error }).SuppressedError;
+  scope.e = scope.hasFailed ? new SuppressedError(reason, scope.error) : reason;
 }
 
 /** Looked up only when it is needed, because a function could not be stored. */
 function methodOf(value: unknown, waits: boolean): ((this: unknown) => unknown) | undefined {
   const resource = value as Record<symbol, ((this: unknown) => unknown) | undefined | null>;
-  const disposeAsync = waits ? resource[asyncDisposeName] : undefined;
+  const disposeAsync = waits ? resource[Symbol.asyncDispose] : undefined;
   if (disposeAsync !== undefined && disposeAsync !== null) return disposeAsync;
-  const dispose = resource[disposeName];
+  const dispose = resource[Symbol.dispose];
   // What a synchronous dispose returns is not awaited.
   return waits && typeof dispose === "function"
     ? function (this: unknown) {
@@ -143,12 +123,5 @@ class Disposal implements Waiter {
 registerClass(UsingScope, "maceken#UsingScope");
 registerClass(Disposal, "maceken#Disposal");
 
-/** Stands for SuppressedError in an engine that lacks it. */
-class StoredSuppressedError extends Error {
-  override get name(): string {
-    return "SuppressedError";
-  }
-}
-
 // A failed disposal can reject a promise of the heap, so its error must be storable.
-registerClass(suppressedErrorClass() ?? StoredSuppressedError, "maceken#SuppressedError");
+registerClass(SuppressedError, "maceken#SuppressedError");

@@ -233,7 +233,7 @@ function textOf(thrown: object, key: "name" | "message" | "stack" | "code"): str
 }
 
 /** The property may be a getter of the program, which may throw again. */
-function propertyOf(thrown: object, key: string): unknown {
+export function propertyOf(thrown: object, key: string): unknown {
   try {
     return (thrown as Record<string, unknown>)[key];
   } catch {

@@ -179,9 +179,12 @@ function putValue(value: unknown, put: (value: unknown) => void): void {
 
 /** Defines an own property, whatever its name: `__proto__` is a key like any other. */
 function define(object: object, name: string, value: unknown): void {
-  if (name === "__proto__")
-    Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true });
+  if (name === "__proto__") defineOwn(object, name, value);
   else (object as Record<string, unknown>)[name] = value;
+}
+
+function defineOwn(object: object, name: string, value: unknown, enumerable = true): void {
+  Object.defineProperty(object, name, { value, writable: true, enumerable, configurable: true });
 }
 
 /** Returns the number of properties. */
@@ -330,26 +333,14 @@ const containerReaders: Record<number, () => unknown> = {
       const make = errors[reader.u8()];
       if (make === undefined) return reader.fail("unknown error class");
       const error = Object.create(make.prototype) as Error;
-      Object.defineProperty(error, "stack", {
-        value: ++errorCount <= maxStacks ? new Error().stack : "Error",
-        writable: true,
-        enumerable: false,
-        configurable: true,
-      });
+      defineOwn(error, "stack", ++errorCount <= maxStacks ? new Error().stack : "Error", false);
       value.settle(error);
       const count = reader.count(2);
       for (let i = 0; i < count; i++) {
         const name = reader.string();
         if (name === "stack") reader.fail("a stack does not travel");
         const hidden = name === "message" || name === "cause" || name === "errors";
-        putValue(readSlot(reader), (settled) =>
-          Object.defineProperty(error, name, {
-            value: settled,
-            writable: true,
-            enumerable: !hidden,
-            configurable: true,
-          }),
-        );
+        putValue(readSlot(reader), (settled) => defineOwn(error, name, settled, !hidden));
       }
     }),
   [tag.rejection]: () =>
@@ -358,26 +349,12 @@ const containerReaders: Record<number, () => unknown> = {
       const rejection = withFewStacks(() => new Rejection<unknown>(message));
       value.settle(rejection);
       (rejections ??= []).push(rejection);
-      putValue(readSlot(reader), (details) =>
-        Object.defineProperty(rejection, "details", {
-          value: details,
-          writable: true,
-          enumerable: true,
-          configurable: true,
-        }),
-      );
+      putValue(readSlot(reader), (details) => defineOwn(rejection, "details", details));
     }),
   [tag.maceKenError]: () =>
     late((value, reader) => {
       const error = withFewStacks(() => readCodedError(reader));
       value.settle(error);
-      putValue(readSlot(reader), (details) =>
-        Object.defineProperty(error, "details", {
-          value: details,
-          writable: true,
-          enumerable: true,
-          configurable: true,
-        }),
-      );
+      putValue(readSlot(reader), (details) => defineOwn(error, "details", details));
     }),
 };

@@ -97,8 +97,7 @@ function sidesOf({ points }: CodeVersion, at: CodeAwait, codeOf: (step: CodePoin
   const found = new Map<string, Sides>();
   for (const point of points) {
     if (!orderedKinds.has(point.kind)) continue;
-    const sides = found.get(codeOf(point)) ?? { isTest: point.kind === "test", behind: [], ahead: [] };
-    found.set(codeOf(point), sides);
+    const sides = found.getOrInsert(codeOf(point), { isTest: point.kind === "test", behind: [], ahead: [] });
     if (precedes(point, at)) sides.behind.push(point);
     else if (precedes(at, point)) sides.ahead.push(point);
   }

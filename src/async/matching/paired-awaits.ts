@@ -50,11 +50,7 @@ class Pairing {
 
   #split([olds, news]: Group, feature: Feature): Group[] {
     const groups = new Map<string, [CodeAwait[], CodeAwait[]]>();
-    for (const each of olds) {
-      const key = JSON.stringify(feature(each, this.#old));
-      if (!groups.has(key)) groups.set(key, [[], []]);
-      groups.get(key)![0].push(each);
-    }
+    for (const each of olds) groups.getOrInsert(JSON.stringify(feature(each, this.#old)), [[], []])[0].push(each);
     for (const each of news) groups.get(JSON.stringify(feature(each, this.#current)))?.[1].push(each);
     return [...groups.values()];
   }

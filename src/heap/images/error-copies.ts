@@ -2,6 +2,7 @@
  * Lets any error be kept, also one of a library or of the platform whose class or properties cannot be stored. The program
  * keeps the error itself, and the log gets a copy with what can be stored. A recovery loads the copy as an ordinary error.
  */
+import { propertyOf } from "../../base/error.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { wasTurnedByName } from "../../codec/turned-objects.ts";
 import { codecOf } from "../../codec/value-codec.ts";
@@ -43,7 +44,7 @@ export function storableCopy(heap: ImagedHeap, error: object): Error | undefined
   if (wasTurnedByName(error) || new TrialWriter(heap).canStore(error, true)) return undefined;
   const copy = emptyErrorLike(heap, error);
   for (const name of new Set([...standardNames, ...Object.getOwnPropertyNames(error)])) {
-    const value = storableValue(heap, readProperty(error, name), maxDepth);
+    const value = storableValue(heap, propertyOf(error, name), maxDepth);
     if (value === undefined) continue;
     const enumerable = Object.prototype.propertyIsEnumerable.call(error, name);
     nativeDefineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
@@ -60,7 +61,7 @@ function storableValue(heap: ImagedHeap, value: unknown, depth: number): unknown
   if (depth === 0 || typeof value !== "object" || (unusualness(value!) ?? "") !== "") return undefined;
   if (Array.isArray(value)) return Array.from(value, (element) => storableValue(heap, element, depth - 1));
   if (Object.getPrototypeOf(value) !== Object.prototype) return undefined;
-  const entries = Object.keys(value!).map((key) => [key, storableValue(heap, readProperty(value!, key), depth - 1)]);
+  const entries = Object.keys(value!).map((key) => [key, storableValue(heap, propertyOf(value!, key), depth - 1)]);
   return Object.fromEntries(entries.filter(([, part]) => part !== undefined));
 }
 
@@ -73,14 +74,6 @@ function emptyErrorLike(heap: ImagedHeap, error: object): Error {
     if (new TrialWriter(heap).canStore(copy, true)) return copy;
   }
   return nativeSetPrototypeOf(copy, Error.prototype) as Error;
-}
-
-function readProperty(error: object, name: string): unknown {
-  try {
-    return (error as Record<string, unknown>)[name];
-  } catch {
-    return undefined;
-  }
 }
 
 /** Writes a value and the new objects in it into a scratch buffer. Nothing becomes persistent. */

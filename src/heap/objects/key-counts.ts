@@ -13,6 +13,12 @@ export function keyCountOf(dictionary: object): number {
   return counts.get(dictionary) ?? 0;
 }
 
+/** The elements of an array, the entries of a Map or Set, or the keys of a large dictionary. */
+export function entryCountOf(object: object): number {
+  if (Array.isArray(object)) return object.length;
+  return object instanceof Map || object instanceof Set ? object.size : keyCountOf(object);
+}
+
 /**
  * Like `Object.getOwnPropertyNames`, which builds a hash set of all names. For a dictionary of 755,000 names, that
  * allocates 45 MiB, and `Object.keys` 11 MiB.

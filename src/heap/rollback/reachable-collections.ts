@@ -5,7 +5,7 @@
  * and each of these roots is searched once in a turn.
  */
 import { namedObjects } from "../classes/constants.ts";
-import { keyCountOf } from "../objects/key-counts.ts";
+import { entryCountOf } from "../objects/key-counts.ts";
 import { isStored } from "../objects/mark.ts";
 import { isLeaf } from "./new-objects.ts";
 import { visitOwnValues } from "./own-image.ts";
@@ -35,15 +35,10 @@ function reachableFrom(root: object): ReadonlySet<object> | "all" {
   };
   // The loop also visits the objects that it adds.
   for (const object of reached) {
-    if (sizeOf(object) > maxValues) return "all";
+    if (entryCountOf(object) > maxValues) return "all";
     visitOwnValues(object, visit);
     visitEntries(object, visit);
     if (count > maxValues) return "all";
   }
   return reached;
-}
-
-function sizeOf(object: object): number {
-  if (Array.isArray(object)) return object.length;
-  return object instanceof Map || object instanceof Set ? object.size : keyCountOf(object);
 }

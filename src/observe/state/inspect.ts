@@ -7,7 +7,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { didYouMean, nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
-import { keyCountOf } from "../../heap/objects/key-counts.ts";
+import { entryCountOf } from "../../heap/objects/key-counts.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { firstKeys, type KeyContent, type KeyView } from "../../keys/view/key-view.ts";
 import { fieldText } from "../format/field-text.ts";
@@ -327,7 +327,7 @@ function measureChildren(
   const enter = (object: object, around: Sized | undefined): void => {
     if (seen.has(object)) return;
     // A collection is measured in one go.
-    if (lengthOf(object) > maxObjects - seen.size) {
+    if (entryCountOf(object) > maxObjects - seen.size) {
       isWhole = false;
       return;
     }
@@ -353,9 +353,4 @@ function measureChildren(
     frame.into.bytes = (frame.into.bytes ?? 0) + frame.size.bytes!;
   }
   return isWhole && seen.size < maxObjects;
-}
-
-function lengthOf(object: object): number {
-  if (Array.isArray(object)) return object.length;
-  return object instanceof Map || object instanceof Set ? object.size : keyCountOf(object);
 }

@@ -5,6 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { none } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
+import { areSame } from "../../heap/objects/shapes.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { currentTurn } from "../../service/turn-context.ts";
 import type { TurnPorts } from "../contract/turn-ports.ts";
@@ -116,10 +117,5 @@ function isRecord(value: unknown): value is object {
 /** A selector returns several values as an array, a new one each time. So arrays are compared by their elements. */
 function isSame(value: unknown, before: unknown): boolean {
   if (Object.is(value, before)) return true;
-  return (
-    Array.isArray(value) &&
-    Array.isArray(before) &&
-    value.length === before.length &&
-    value.every((item, at) => Object.is(item, before[at]))
-  );
+  return Array.isArray(value) && Array.isArray(before) && areSame(value, before);
 }

@@ -72,14 +72,12 @@ function findUnnamed(
 ): TimerState | undefined {
   if (hookRun === undefined) return undefined;
   const { isNew, older } = hookRun;
-  if (!older.has(service))
-    older.set(
-      service,
-      Map.groupBy(turn.periodicTimersOf(service).set, (timer) => timer.args[0]),
-    );
+  const byFirstArgument = older.getOrInsertComputed(service, () =>
+    Map.groupBy(turn.periodicTimersOf(service).set, (timer) => timer.args[0]),
+  );
   const isSet = ({ id }: TimerState): boolean =>
     turn.state.timers.has(id) || turn.entered.find(service)?.state === "asleep";
-  const candidates = older.get(service)!.get(args[0]);
+  const candidates = byFirstArgument.get(args[0]);
   return candidates?.find(
     (timer) => timer.timetable?.name === undefined && !isNew.has(timer) && fits(timer) && isSet(timer),
   );

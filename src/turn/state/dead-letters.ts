@@ -4,7 +4,7 @@
  * is tried again later (kernel/waiting/parking.ts).
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { bytesOfError, MaceKenError, messageOf } from "../../base/error.ts";
+import { bytesOfError, MaceKenError, messageOf, unlessThrown } from "../../base/error.ts";
 import { contentHash } from "../../base/hash.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -175,11 +175,7 @@ function lengthOfValues(
   outcome?: Outcome<unknown>,
   argsOfEffect: readonly unknown[] = [],
 ): number {
-  try {
-    const { error, value } = outcome ?? {};
-    return lengthOfArguments([...args, error?.details ?? value, ...argsOfEffect]) + bytesOfError(error);
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return 0;
-  }
+  const { error, value } = outcome ?? {};
+  const values = [...args, error?.details ?? value, ...argsOfEffect];
+  return unlessThrown(MaceKenError, () => lengthOfArguments(values) + bytesOfError(error)) ?? 0;
 }

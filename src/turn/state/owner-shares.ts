@@ -55,9 +55,7 @@ function censusOf<T>(table: ReadonlyMap<unknown, T>, total: TableUse, describe: 
   let maxOwnerBytes = 0;
   for (const entry of table.values()) {
     const [service, bytes] = describe(entry);
-    const owner = topOfName(service);
-    const own = owners.get(owner) ?? { entries: 0, bytes: 0 };
-    owners.set(owner, own);
+    const own = owners.getOrInsert(topOfName(service), { entries: 0, bytes: 0 });
     own.entries++;
     own.bytes += bytes;
     maxOwnerBytes = Math.max(maxOwnerBytes, own.bytes);

@@ -39,8 +39,7 @@ export class LoadedChanges {
 
   /** Call it before the entry changes. */
   note(table: WatchedTable<unknown, unknown>, key: unknown): void {
-    if (!this.byTable.has(table)) this.byTable.set(table, new Map());
-    const before = this.byTable.get(table)!;
+    const before = this.byTable.getOrInsertComputed(table, () => new Map());
     if (!before.has(key)) before.set(key, entryIn(table, key));
   }
 

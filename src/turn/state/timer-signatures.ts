@@ -36,6 +36,5 @@ export function signatureOf({ method, args }: TimerState, maxValues: number): st
 }
 
 function numberOf(object: object): number {
-  if (!objectNumbers.has(object)) objectNumbers.set(object, ++lastObjectNumber);
-  return objectNumbers.get(object)!;
+  return objectNumbers.getOrInsertComputed(object, () => ++lastObjectNumber);
 }

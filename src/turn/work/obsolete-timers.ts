@@ -40,8 +40,7 @@ function removeObsoleteTimers(state: NodeState, waits: readonly CancelledWait[],
     const timer = promise instanceof Deadline ? promise.timer : source;
     if (!(timer instanceof TimerState) || state.timers.get(timer.id) !== timer) continue;
     if (isPrivate || promise.state !== pending) removeTimer(state, timer);
-    else if (doubtful.has(promise.owner)) doubtful.get(promise.owner)!.push(timer);
-    else doubtful.set(promise.owner, [timer]);
+    else doubtful.getOrInsert(promise.owner, []).push(timer);
   }
   if (doubtful.size === 0) return;
   work?.addUncommitted();

@@ -82,8 +82,7 @@ export function argumentsCheck(app: AppDefinition, last: LastOutline): (call: St
   const verdicts = new Map<string, boolean>();
   return (call) => {
     const id = `${call.kind} ${formOfCall(call.service, call.method, call.args)}`;
-    if (!verdicts.has(id)) verdicts.set(id, problemOfCall(call, app, last) === undefined);
-    return verdicts.get(id)!;
+    return verdicts.getOrInsertComputed(id, () => problemOfCall(call, app, last) === undefined);
   };
 }
 
@@ -193,8 +192,7 @@ function serviceFinder(state: NodeState, app: AppDefinition, asleep: ServicesByS
     const found = findService(state, app.kinds.storedName(name));
     if (found !== undefined || !app.isKeyed(name)) return found;
     const kind = app.kinds.keyOf(name)?.kind;
-    if (!examples.has(kind)) examples.set(kind, firstOf(kind));
-    return examples.get(kind) ?? asleep.get(spaceOf(app.kinds.storedName(name)))?.[0];
+    return examples.getOrInsertComputed(kind, firstOf) ?? asleep.get(spaceOf(app.kinds.storedName(name)))?.[0];
   };
 }
 
