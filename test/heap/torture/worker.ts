@@ -11,6 +11,9 @@ import { lowerClasses } from "./side.ts";
 export type Report =
   { readonly done: number } | { readonly failed: number; readonly kind: string; readonly text?: string };
 
+// The harness watches its turns through variables of its modules, and a worker starts without scripts/register.mjs.
+Reflect.set(globalThis, Symbol.for("maceken.testModules"), "maceken/test/");
+
 const [seed = 0, from = 0, to = 0, step = 1] = process.argv.slice(2, 6).map(Number);
 const features = readFeatures(process.argv[6]);
 if (features.olderTarget) lowerClasses();
