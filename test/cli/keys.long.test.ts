@@ -88,8 +88,8 @@ async function checkNames(data: string): Promise<void> {
     const json = await desk.text(...args, data, "--json");
     assert.ok(json.includes("orgs/acme/tickets/1") && !json.includes(".--"), json);
   }
-  const [{ id }] = await desk.json("dead", "ls", data);
-  assert.doesNotMatch(await desk.text("dead", "ls", data, String(id)), /\.--/);
+  const [id] = /(?<=^ *)[\d/]+/m.exec(await desk.text("dead", "ls", data))!;
+  assert.doesNotMatch(await desk.text("dead", "ls", data, id), /\.--/);
   const log = await desk.text("log", data, "--service", "orgs/acme/tickets/2");
   assert.match(
     log,

@@ -203,7 +203,7 @@ export const nodeOptions = {
   selectMemoryBytes: option<Size>("a size", {
     name: "select-memory",
     unit: "MB",
-    help: "memory for the indexes of `select` in all parts; default an eighth of the machine's, at most 1GB a part",
+    help: "for the indexes of `select` in all parts; default an eighth of the memory, up to 1GB a part",
   }),
   /**
    * Space for messages that wait for one peer, most of it on disk. When it is half full, requests from outside that send to this peer get
