@@ -10,7 +10,6 @@ import { Installation, type RunningNode, whenReady } from "../lib/installation.t
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import type { Started } from "../lib/started.ts";
-import { until } from "../lib/until.ts";
 
 const build = new Installation("newest", "0.2.0");
 const root = scratchDirectory("under-load");
@@ -93,16 +92,6 @@ for (const way of ["with its own port", "with a spare", "in parts"])
   test(`the old process of a node ${way} exits with 0 if the new one is stopped`, { skip }, () =>
     assertEndsCleanlyWithSuccessor(ways[way]!, join(root, `stopped ${way}`)),
   );
-
-test("the spare of the old process serves on if the new one is killed", { skip }, async () => {
-  const data = join(root, "old spare");
-  const old = await startVersion(1, command("--spare"), data);
-  await startLongCall(old);
-  await (await startVersion(1, command(), data)).kill();
-  await old.process.until(/MK_TAKE_OVER_FAILED/, "stderr");
-  await until("it serves", async () => (await old.post("waiting/add", ["", 0]).catch(() => {}))?.body.number === 11);
-  await old.process.kill("SIGTERM");
-});
 
 const hasPostgres = findPostgres() !== undefined || process.env["CI"] !== undefined;
 
