@@ -95,9 +95,8 @@ export class IndexUpkeep {
     const isAwaited = index.pinnedUntil > now;
     if (index.changesLeft <= 0 && !index.isWanted && !isAwaited) return indexes.drop(index);
     const list = state.lists!.get(index.list)!;
-    const sources = this.#lists.sourcesOf(withoutTurn, tablesOfList(list), store);
     const work: IndexWork = {
-      read: (range, limit) => readSpan(sources, range, limit),
+      read: (range, limit) => readSpan(this.#lists.sourcesOf(withoutTurn, tablesOfList(list), store), range, limit),
       beforeRead: () => {},
       afterStep: () => {
         indexes.measure(index);
