@@ -4,7 +4,11 @@
  * What `submitOnce` needs of an HTMLFormElement.
  * @group Supporting types
  */
-export interface PageForm extends Pick<EventTarget, "addEventListener" | "removeEventListener"> {
+export interface PageForm {
+  /** Is used to notice typing while a submission has no outcome. */
+  addEventListener(type: "beforeinput", listener: (event: { readonly target: unknown }) => void): void;
+  /** Is called when the outcome is known. */
+  removeEventListener(type: "beforeinput", listener: (event: { readonly target: unknown }) => void): void;
   /** Is "true" while a submission has no outcome. */
   ariaBusy: string | null;
   /** Is called after a success, unless the user has typed meanwhile. */
@@ -34,8 +38,8 @@ export function submitOnce(form: PageForm, send: (fields: Record<string, string>
   if (first) return first.outcome;
   const fields = Object.fromEntries(dataOf(form)) as Record<string, string>;
   const edited = new Set<unknown>();
-  function replaceSent({ target }: Event): void {
-    const field = target as unknown as { name: string; value: string };
+  function replaceSent({ target }: { readonly target: unknown }): void {
+    const field = target as { name: string; value: string };
     if (!edited.has(field) && field.value === fields[field.name]) field.value = "";
     edited.add(field);
   }
