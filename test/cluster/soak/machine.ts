@@ -118,7 +118,8 @@ export class Machine {
     const division = node === "carts" ? ["--parts", String(parts)] : [];
     // Answers are kept for longer than a client repeats its request.
     const limits = ["--keep-answers", "3 min", "--audit", "rolling"];
-    return ["run", `${node}.ts`, "--name", node, "--http", at(ports[node].http), ...storage, ...division, ...limits];
+    const http = ["--http", at(ports[node].http), "--public"];
+    return ["run", `${node}.ts`, "--name", node, ...http, ...storage, ...division, ...limits];
   }
 
   async #supervise(command: Command, end: number | NodeJS.Signals): Promise<void> {
