@@ -15,7 +15,7 @@ export class Database {
   #last: Promise<unknown> = Promise.resolve();
 
   private constructor(pair: PostgresPair, address: string, settings: Readonly<Record<string, string>>, folder: string) {
-    this.url = pair.url.replaceAll("127.0.0.1", address);
+    this.url = `${pair.url.replaceAll("127.0.0.1", address)}?sslmode=disable`;
     this.#primary = pair.primary;
     this.#replica = pair.replica;
     this.#settings = settings;
