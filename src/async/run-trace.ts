@@ -102,8 +102,7 @@ export class RunTrace {
       if (caller === undefined) return { frame, base, variables, promises, startedIn };
       return { frame, base, variables, promises: new Set([...promises, ...caller.promises]), startedIn: this.place! };
     };
-    const call = this.calls.get(frame) ?? describe();
-    this.calls.set(frame, call);
+    const call = this.calls.getOrInsertComputed(frame, describe);
     const hasWaited = frame.$awaits !== null && isPersistent(frame.$awaits);
     this.#stack.push({ call, resumed: hasWaited ? { at: this.events.length, value } : undefined });
     try {

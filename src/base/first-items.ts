@@ -8,6 +8,18 @@ export function compareTexts(a: string, b: string): number {
   return Number(a > b) - Number(a < b);
 }
 
+/** A binary search for the index of the first item for which `isBefore` is false. */
+export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** Collects the first `max` of the items that are added. `max` may be Infinity. */
 export class FirstItems<T> {
   /** How many items were added in all. */

@@ -76,6 +76,16 @@ export function isDamage(error: unknown): error is MaceKenError {
   return error instanceof MaceKenError && error.code === "MK_LOG_DAMAGED";
 }
 
+/** Returns undefined if the read meets damage. */
+export function unlessDamage<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return undefined;
+  }
+}
+
 /** True if the entry lies in a range that an operator has given up, so that no repair will bring it back. */
 export function isLostEntry(error: unknown): boolean {
   return isDamage(error) && (error.details as { readonly isLost?: boolean } | null | undefined)?.isLost === true;

@@ -97,14 +97,11 @@ const builtInCodecs = new Map<string, ValueCodec>();
 export function builtInCodec(typeName: string): ValueCodec | undefined {
   const type = findTemporalClass(typeName);
   if (type === undefined) return undefined;
-  let codec = builtInCodecs.get(typeName);
-  if (codec === undefined) {
+  return builtInCodecs.getOrInsertComputed(typeName, () => {
     const encode = (value: object): unknown => encodeTemporal(typeName, value);
     const decode = (content: unknown): object => decodeTemporal(typeName, content);
-    codec = new ValueCodec(type, encode, decode, () => `maceken#${typeName}`, true);
-    builtInCodecs.set(typeName, codec);
-  }
-  return codec;
+    return new ValueCodec(type, encode, decode, () => `maceken#${typeName}`, true);
+  });
 }
 
 /** The codec for a value: that of its class or of the nearest ancestor that has one, or else a built-in one. */

@@ -3,7 +3,7 @@
  * (turn/history/) into the write buffer before the commit, so that an entry is in its turn's record.
  */
 import { DurablePromise, pending } from "../async/durable-promise.ts";
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError, unlessThrown } from "../base/error.ts";
 import { type Outcome, Rejection } from "../base/rejection.ts";
 import { splitHandler } from "../base/service-key.ts";
 import { touch } from "../heap/changes/barrier.ts";
@@ -37,6 +37,7 @@ import { Deadline, TimedPromise } from "../turn/state/timed-promises.ts";
 import type { Batch } from "../turn/state/yielded-values.ts";
 import { keyOfWork, receiverOfInput } from "../turn/work/key-of-work.ts";
 import type { KeyRange } from "../base/sorted-files.ts";
+import { takeFirst } from "../base/first-items.ts";
 
 interface RecordedNode {
   readonly state: NodeState;
@@ -205,13 +206,7 @@ export class HistoryRecorder {
 
   /** A range that cannot be read may have one. */
   #hasEntryIn(range: KeyRange): boolean {
-    try {
-      const [first] = this.#node.sleepers.store.scan(range);
-      return first !== undefined;
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return true;
-    }
+    return unlessThrown(MaceKenError, () => takeFirst(this.#node.sleepers.store.scan(range), 1))?.length !== 0;
   }
 
   // ---- the rows of an input

@@ -59,45 +59,17 @@ export interface OperatedState {
   readonly sleepers: Sleepers;
 }
 
-export function operatorTurn(node: OperatedState, operation: StateOperation): SystemInput {
-  return { ...turnFor(node, operation), action: actionOf(node, operation) };
-}
-
-/** What the history of a key shows of the operation; undefined if that is not about the work of one key. */
-function actionOf(node: OperatedState, operation: StateOperation): SystemInput["action"] {
-  switch (operation.kind) {
-    case "retryDeadLetter":
-      return {
-        name: "dead retry",
-        findKey: () => keyOf(node, findLetter(node.state, node.sleepers.store, operation.id)),
-      };
-    case "dropDeadLetter":
-      return {
-        name: "dead drop",
-        findKey: () => keyOf(node, findLetter(node.state, node.sleepers.store, operation.id)),
-      };
-    case "hurryEffect":
-      return { name: "effects retry", findKey: () => keyOfEffect(node, operation) };
-    case "dropEffect":
-      return { name: "effects drop", findKey: () => keyOfEffect(node, operation) };
-    case "cancelCall":
-      return { name: "calls cancel", findKey: () => keyOfWaiting(node.state, findCall(node, operation)) };
-    case "cancelCallOfKey":
-      return { name: "calls cancel", findKey: () => operation.name };
-    case "cancelTimer":
-      return { name: "timers cancel", findKey: () => operation.name };
-    default:
-      return undefined;
-  }
-}
-
 function keyOf({ state, keyIndexes }: OperatedState, work: Work | undefined): string | undefined {
   return work && keyOfWork(state, keyIndexes?.kinds ?? storedKinds(state), work);
 }
 
+function keyOfLetterId(node: OperatedState, id: number): string | undefined {
+  return keyOf(node, findLetter(node.state, node.sleepers.store, id));
+}
+
 function keyOfEffect(node: OperatedState, meant: MeantEffect): string | undefined {
-  if (meant.letter !== undefined) return keyOf(node, findLetter(node.state, node.sleepers.store, meant.letter));
-  return findAsleep(node, node.sleepers, meant)?.name ?? keyOf(node, node.state.effects.get(meant.key));
+  if (meant.letter !== undefined) return keyOfLetterId(node, meant.letter);
+  return findAsleep(node.state, node.sleepers, meant)?.name ?? keyOf(node, node.state.effects.get(meant.key));
 }
 
 function findCall(
@@ -112,52 +84,43 @@ export function keyOfWaiting(state: NodeState, found: WaitingCall | undefined): 
   return service && lastNameOf(service);
 }
 
-function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
+export function operatorTurn(node: OperatedState, operation: StateOperation): SystemInput {
+  const turnOf = (what: string, run: (turn: ActiveTurn) => void): SystemInput => ({
+    kind: "system",
+    what,
+    run: () => run(activeTurn(what)),
+  });
   switch (operation.kind) {
-    case "forgetKey": {
-      const { name, entries } = operation;
-      return {
-        kind: "system",
-        what: "forget a lost key",
-        run: () => {
-          const isForgotten = forgetSleeper(node.state, node.sleepers, name, entries);
-          if (isForgotten) node.keyIndexes?.cache.delete(name);
-        },
-      };
-    }
+    case "forgetKey":
+      return turnOf("forget a lost key", ({ state }) => {
+        const { name, entries } = operation;
+        if (forgetSleeper(state, node.sleepers, name, entries)) node.keyIndexes?.cache.delete(name);
+      });
     case "notePurge":
-      return {
-        kind: "system",
-        what: "purge",
-        run: () => notePurge(activeTurn("purge"), node.sleepers, operation.merged),
-      };
+      return turnOf("purge", (turn) => notePurge(turn, node.sleepers, operation.merged));
     case "dropDeadLetter":
       return {
-        kind: "system",
-        what: "drop a dead letter",
-        run: () => {
-          recallStub(node.state, node.sleepers.store, operation.id);
-          dropLetter(activeTurn("dead drop"), operation.id);
-        },
+        ...turnOf("drop a dead letter", (turn) => {
+          recallStub(turn.state, node.sleepers.store, operation.id);
+          dropLetter(turn, operation.id);
+        }),
+        action: { name: "dead drop", findKey: () => keyOfLetterId(node, operation.id) },
       };
     case "retryDeadLetter":
       return {
-        kind: "system",
-        what: "retry a dead letter",
-        run: () => retryDeadLetter(activeTurn("dead retry"), node.sleepers, operation.id, "operator"),
+        ...turnOf("retry a dead letter", (turn) => retryDeadLetter(turn, node.sleepers, operation.id, "operator")),
+        action: { name: "dead retry", findKey: () => keyOfLetterId(node, operation.id) },
       };
     case "dropEffect":
       return {
-        kind: "system",
-        what: "drop an effect",
-        run: () => drop(activeTurn("effects drop"), node.sleepers, operation),
+        ...turnOf("drop an effect", (turn) => drop(turn, node.sleepers, operation)),
+        action: { name: "effects drop", findKey: () => keyOfEffect(node, operation) },
       };
     case "hurryEffect":
       return {
-        kind: "system",
-        what: "retry an effect",
+        ...turnOf("retry an effect", (turn) => wakeEffect(turn, node.sleepers, operation)),
         label: `retry an effect ${operation.key}`,
-        run: () => wakeEffect(activeTurn("effects retry"), node.sleepers, operation),
+        action: { name: "effects retry", findKey: () => keyOfEffect(node, operation) },
       };
     case "pauseEffect":
     case "resumeEffect": {
@@ -165,41 +128,26 @@ function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
       const isPaused = kind === "pauseEffect";
       const verb = isPaused ? "pause" : "resume";
       if (owner === undefined)
-        return {
-          kind: "system",
-          what: `${verb} the effect ${name}`,
-          run: () => pauseEffect(node.state, name, isPaused),
-        };
-      return {
-        kind: "system",
-        what: `${verb} effects of an owner`,
-        run: () => pauseEffectOf(node.state, owner, name, isPaused),
-      };
+        return turnOf(`${verb} the effect ${name}`, ({ state }) => pauseEffect(state, name, isPaused));
+      return turnOf(`${verb} effects of an owner`, ({ state }) => pauseEffectOf(state, owner, name, isPaused));
     }
     case "cancelCall":
       return {
-        kind: "system",
-        what: "cancel a call",
-        run: () => cancelWaiting(activeTurn("calls cancel"), findCall(node, operation)),
+        ...turnOf("cancel a call", (turn) => cancelWaiting(turn, findCall(node, operation))),
+        action: { name: "calls cancel", findKey: () => keyOfWaiting(node.state, findCall(node, operation)) },
       };
     case "cancelCallOfKey":
       return {
-        kind: "system",
-        what: "cancel a call",
-        run: () => cancelOfKey(activeTurn("calls cancel"), node, operation),
+        ...turnOf("cancel a call", (turn) => cancelOfKey(turn, node, operation.name, operation.token)),
+        action: { name: "calls cancel", findKey: () => operation.name },
       };
     case "cancelTimer":
       return {
-        kind: "system",
-        what: "cancel a timer",
-        run: () => cancelTimer(activeTurn("timers cancel"), node, operation),
+        ...turnOf("cancel a timer", (turn) => cancelTimer(turn, node, operation)),
+        action: { name: "timers cancel", findKey: () => operation.name },
       };
     case "rebuildList":
-      return {
-        kind: "system",
-        what: `rebuild the list ${operation.id}`,
-        run: () => rebuildList(activeTurn("list --rebuild"), node.keyIndexes, operation.id),
-      };
+      return turnOf(`rebuild the list ${operation.id}`, (turn) => rebuildList(turn, node.keyIndexes, operation.id));
   }
 }
 
@@ -237,11 +185,7 @@ interface MeantEffect {
   readonly letter?: number | undefined;
 }
 
-function findAsleep(
-  { state }: Pick<OperatedState, "state">,
-  { store }: Sleepers,
-  { key, id }: MeantEffect,
-): EffectOfSleeper | undefined {
+function findAsleep(state: NodeState, { store }: Sleepers, { key, id }: MeantEffect): EffectOfSleeper | undefined {
   return id === undefined || state.effects.has(key) ? undefined : findEffectOfSleeper(store, id);
 }
 
@@ -250,7 +194,7 @@ function drop(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
   const { key, letter } = meant;
   const held = letter === undefined ? undefined : findLetter(turn.state, sleepers.store, letter);
   if (held?.input.kind === "asleep") return sendUpkeep(turn, "dropEffect", [held.key, key, letter]);
-  const found = findAsleep(turn, sleepers, meant);
+  const found = findAsleep(turn.state, sleepers, meant);
   if (found === undefined) return dropEffect(turn, key, letter);
   sleepers.store.delete(found.entry);
   sleepers.store.delete(effectEntryKey(found.call));
@@ -258,15 +202,11 @@ function drop(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
 }
 
 function wakeEffect(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
-  const found = findAsleep(turn, sleepers, meant);
+  const found = findAsleep(turn.state, sleepers, meant);
   if (found !== undefined) turn.keys?.wake(turn, found.name);
 }
 
-function cancelOfKey(
-  turn: ActiveTurn,
-  { keyIndexes }: OperatedState,
-  { name, token }: { readonly name: string; readonly token: string },
-): void {
+function cancelOfKey(turn: ActiveTurn, { keyIndexes }: OperatedState, name: string, token: string): void {
   if (turn.state.keyed?.has(name) === true) cancelCallOfKey(turn, keyIndexes, name, token);
   else cancelLater(turn, name, token);
 }

@@ -206,8 +206,7 @@ function addHolder(found: UniqueGroups, name: string, groups: readonly string[])
 function addToSizes({ sizes, largeOwners }: GroupSizes, owner: string, groups: readonly string[]): void {
   const counted = new Set<number>();
   for (const hash of groups.map(hashOfText)) {
-    const size = sizes.get(hash) ?? { keys: 0, rows: 0 };
-    sizes.set(hash, size);
+    const size = sizes.getOrInsert(hash, { keys: 0, rows: 0 });
     size.rows++;
     if (!counted.has(hash)) size.keys++;
     counted.add(hash);

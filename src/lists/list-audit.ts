@@ -44,9 +44,9 @@ export function findWrongList(state: NodeState, stored: StoredLists, disk: DiskC
 function isIndexOf(table: RowTable, index: RowSource): boolean {
   const stored = [...table.values()].flatMap(rowsIn).sort();
   if (!areSameRows(stored, index.first(Infinity, "", afterAll))) return false;
-  const counts = new Map<string, number>();
-  for (const group of stored.map(groupOfRow)) counts.set(group, (counts.get(group) ?? 0) + 1);
-  return [...counts].every(([group, count]) => index.count(group) === count);
+  return Map.groupBy(stored, groupOfRow)
+    .entries()
+    .every(([group, { length }]) => index.count(group) === length);
 }
 
 /**
@@ -92,9 +92,8 @@ export function findKeysInOneGroup(
   const holders = new Map<string, string>();
   for (const [name, rows] of keys)
     for (const group of rowsIn(rows).map(groupOfRow)) {
-      const holder = holders.get(group) ?? name;
+      const holder = holders.getOrInsert(group, name);
       if (holder !== name) return [holder, name];
-      holders.set(group, name);
     }
   return undefined;
 }

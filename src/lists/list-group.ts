@@ -71,11 +71,11 @@ export class ListGroup implements Group<unknown, unknown> {
   }
 
   pages(bounds?: LoopBounds): AsyncIterable<unknown[]> {
-    const range: LoopRange = {
-      ...rangeOfLoop(this.list, bounds),
-      ...((bounds?.fixedEnd ?? true) && { fixedEnd: true }),
-    };
-    return new ListPages(this, range) as unknown as AsyncIterable<unknown[]>;
+    const range = rangeOfLoop(this.list, bounds);
+    return new ListPages(
+      this,
+      bounds?.fixedEnd === false ? range : { ...range, fixedEnd: true },
+    ) as unknown as AsyncIterable<unknown[]>;
   }
 }
 
@@ -126,7 +126,6 @@ function readUnlessOutdated(
   range: Range,
 ): ReadPage | undefined {
   const turn = activeTurn("a list");
-  const lists = listsOf(turn);
   const merge = (all: readonly RowSource[]): readonly RowSource[] =>
     group === "" ? all.flatMap((source) => groups.map((each) => withinGroup(source, each))) : all;
   const positionsIn = (all: readonly RowSource[]): string[] => positionsOfPage(merge(all), group, range);
@@ -134,11 +133,8 @@ function readUnlessOutdated(
   const hasMoved = stored !== undefined && isPositionOutdated(stored, owner, groups, range);
   // No row is computed for a position that is known to be outdated.
   if (hasMoved && stored.rebuild?.outdated !== undefined) return undefined;
-  const {
-    sources,
-    computedIn,
-    isStale = false,
-  } = lists.sources(turn, list, { owner: owner ?? undefined, groups, positionsIn });
+  const query = { owner: owner ?? undefined, groups, positionsIn };
+  const { sources, computedIn, isStale = false } = listsOf(turn).sources(turn, list, query);
   if (hasMoved || (computedIn !== undefined && mayBeInOldOrder(turn, list, range))) return undefined;
   const { rows, last, read } = readPage(merge(sources), group, range);
   // Later pages may find that their reader has removed all rows of the bound's type.
@@ -213,7 +209,7 @@ function progressAfter(
   if (seenRows <= endlessFactor * maxGroupRows) return { seenRows, maxGroupRows };
   const message = `a loop over the list ${group.list} has seen ${seenRows} rows in a group of ${maxGroupRows}, and may never end. With pages({ fixedEnd: true }) it ends at the row that was last when it began`;
   const remedy = "If the loop changes the order of its rows, use that option, or a list whose rows never move.";
-  activeTurn("a list").outputs.note({ level: "warn", message, fields: { remedy } });
+  activeTurn("a list").outputs.note("warn", message, { remedy });
   return null;
 }
 

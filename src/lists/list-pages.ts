@@ -90,15 +90,13 @@ function rangeOf(id: string, bounds: Bounds<unknown> | undefined, takesPlaces = 
 /** Like `rangeOf`, for a single page, which may have an offset. */
 export function rangeOfPage(id: string, bounds: PageBounds | undefined, takesPlaces = false): Range {
   validateOptions(`a page of the list ${id}`, bounds, pageTypes);
-  const count = bounds?.offset ?? 0;
-  if (count === 0) return rangeOf(id, bounds, takesPlaces);
-  if (Number.isInteger(count) && count > 0 && count <= maxOffset)
-    return { ...rangeOf(id, bounds, takesPlaces), offset: count };
-  throw invalidBounds(
-    id,
-    `the offset ${count}`,
-    `Pass an offset from 0 to ${maxOffset}. To go further, pass the cursor \`next\` as \`after\`.`,
-  );
+  const offset = bounds?.offset ?? 0;
+  if (!Number.isInteger(offset) || offset < 0 || offset > maxOffset) {
+    const remedy = `Pass an offset from 0 to ${maxOffset}. To go further, pass the cursor \`next\` as \`after\`.`;
+    throw invalidBounds(id, `the offset ${offset}`, remedy);
+  }
+  const range = rangeOf(id, bounds, takesPlaces);
+  return offset === 0 ? range : { ...range, offset };
 }
 
 /** Like `rangeOf`, for a loop over all pages. */

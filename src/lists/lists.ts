@@ -23,7 +23,7 @@ import { listTopic, sampleTopic } from "./rows/batches.ts";
 import { enteredGroups } from "./rows/duplicates.ts";
 import { ComputedPage } from "./rebuild/computed-pages.ts";
 import { FreshRows } from "./rebuild/fresh-rows.ts";
-import { isExpected } from "./rebuild/moved-rows.ts";
+import { isExpected, type RebuiltRows } from "./rebuild/moved-rows.ts";
 import { incompleteParts } from "./rows/global-rows.ts";
 import { IndexUpkeep } from "./index/index-upkeep.ts";
 import { TurnIndexes } from "./index/turn-indexes.ts";
@@ -130,9 +130,7 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 
   #freshRows(turn: ActiveTurn): FreshRows {
-    const fresh = this.#fresh.get(turn) ?? new FreshRows(turn, this.stored);
-    this.#fresh.set(turn, fresh);
-    return fresh;
+    return this.#fresh.getOrInsertComputed(turn, () => new FreshRows(turn, this.stored));
   }
 
   /** At the end of the key's turn. Errors: MK_LIST_FAILED. */
@@ -186,7 +184,10 @@ export class Lists implements TurnLists<ActiveTurn> {
       for (const list of lists) {
         const rows = isKept ? computeRows(turn, list, key) : undefined;
         const { isUnique } = list.definition;
-        if (isUnique && this.#entersOccupied(turn, list, key, this.#keepChecked(turn, list, entered), rows))
+        if (
+          isUnique &&
+          this.#entersOccupied(turn, list, key, { before: this.#keepChecked(turn, list, entered), after: rows })
+        )
           throw notUnique(list);
         this.#setStaged(turn, list, entered, { rows, checked: rows });
         computed.set(list, rows);
@@ -216,12 +217,8 @@ export class Lists implements TurnLists<ActiveTurn> {
       const rows = computed instanceof MaceKenError ? undefined : computed;
       const stored = storedList(turn.state, list.id);
       const before = isKept ? this.#rowsBeforeTurn(turn, list, entered) : undefined;
-      if (awaitsPass(list, stored, key))
-        this.#freshRows(turn).enter(
-          list,
-          entered,
-          computed instanceof MaceKenError ? undefined : { before, after: rows },
-        );
+      const rebuilt = computed instanceof MaceKenError ? undefined : { before, after: rows };
+      if (awaitsPass(list, stored, key)) this.#freshRows(turn).enter(list, entered, rebuilt);
       for (const group of list.definition.isUnique ? enteredGroups(before, rows) : [])
         this.stored.search(stored, group);
       this.#setStaged(turn, list, entered, { rows, checked: rows });
@@ -244,7 +241,8 @@ export class Lists implements TurnLists<ActiveTurn> {
     this.#fresh.get(turn)?.stage(list, entered, next.rows);
     const before = this.#rowsInTurn(turn, list, entered);
     if (areSameRows(before.rows, next.rows) && areSameRows(before.checked, next.checked)) return;
-    const staged = this.#stagedRows(list);
+    this.#staged ??= new Map();
+    const staged = this.#staged.getOrInsertComputed(list, () => new StagedRows());
     staged.replace(entered.name!, before, next);
     turn.savepoints.onRollback(() => staged.replace(entered.name!, next, before));
   }
@@ -256,13 +254,6 @@ export class Lists implements TurnLists<ActiveTurn> {
     return checked;
   }
 
-  #stagedRows(list: DeclaredList): StagedRows {
-    this.#staged ??= new Map();
-    const staged = this.#staged.get(list) ?? new StagedRows();
-    this.#staged.set(list, staged);
-    return staged;
-  }
-
   /** At the end of the turn, for its own key. Errors: MK_LIST_FAILED. */
   findDuplicate(turn: ActiveTurn, entered: EnteredKey): Rejection | undefined {
     const { lists, key } = this.#listsOf(turn, entered);
@@ -270,7 +261,7 @@ export class Lists implements TurnLists<ActiveTurn> {
       if (!list.definition.isUnique) continue;
       const before = this.#keepChecked(turn, list, entered);
       const rows = computeRows(turn, list, key);
-      if (this.#entersOccupied(turn, list, key, before, rows)) return notUnique(list);
+      if (this.#entersOccupied(turn, list, key, { before, after: rows })) return notUnique(list);
       // The barrier would not have refused a write to a new object, so keys/life/finishing.ts runs the function again and compares.
       if (!hasUnstoredObjects(key.service)) entered.rememberRows(list, rows);
     }
@@ -293,7 +284,10 @@ export class Lists implements TurnLists<ActiveTurn> {
       if (stored.comparison?.holds !== undefined && !this.passes.requireDone(stored.comparison, list, prefix))
         return true;
       const owner = list.isGlobal ? undefined : key.params[0];
-      return this.#findMissing(turn, list, owner) !== undefined || this.#entersOccupied(turn, list, key, before, rows);
+      return (
+        this.#findMissing(turn, list, owner) !== undefined ||
+        this.#entersOccupied(turn, list, key, { before, after: rows })
+      );
     });
   }
 
@@ -301,13 +295,7 @@ export class Lists implements TurnLists<ActiveTurn> {
    * During a rebuild of the groups, a key that enters one waits like a reader. `before` may then come from the former function, and have
    * a group that the key does not hold under the present one. So the rows at its entry are compared too.
    */
-  #entersOccupied(
-    turn: ActiveTurn,
-    list: DeclaredList,
-    key: ListedKey,
-    before: StoredRows | undefined,
-    after: StoredRows | undefined,
-  ): boolean {
+  #entersOccupied(turn: ActiveTurn, list: DeclaredList, key: ListedKey, { before, after }: RebuiltRows): boolean {
     const groups = areSameRows(before, after) ? [] : enteredGroups(before, after);
     const { rebuild, comparison } = storedList(turn.state, list.id);
     const isInPass = rebuild !== undefined || comparison !== undefined;
@@ -562,11 +550,8 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 
   #computeNow(turn: ActiveTurn, list: DeclaredList, prefix: string, names: () => Iterable<string>): RowSource {
-    const computed = this.#computed.get(turn) ?? new Map<string, RowSource>();
-    this.#computed.set(turn, computed);
-    const source = computed.get(`${list.id} ${prefix}`) ?? computedRows(() => this.#rowsOfKeys(turn, list, names()));
-    computed.set(`${list.id} ${prefix}`, source);
-    return source;
+    const compute = (): RowSource => computedRows(() => this.#rowsOfKeys(turn, list, names()));
+    return this.#computed.getOrInsert(turn, new Map()).getOrInsertComputed(`${list.id} ${prefix}`, compute);
   }
 
   *#rowsOfKeys(turn: ActiveTurn, list: DeclaredList, names: Iterable<string>): Iterable<StoredRows> {

@@ -11,7 +11,7 @@ export class RangeWarnings {
     if (this.#reported.has(list)) return;
     this.#reported.add(list);
     this.#ofTurn.push({ turn, list });
-    turn.outputs.note({ level: "warn", message, fields: { remedy } });
+    turn.outputs.note("warn", message, { remedy });
   }
 
   /** The notes of a turn that has to wait for the disk are dropped, so its next try must warn again. */

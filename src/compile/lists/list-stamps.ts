@@ -17,7 +17,6 @@ export interface ListCall {
 }
 
 export interface CompiledStamp extends Readonly<Record<"group" | "order" | "row", HashedSlice>> {
-  readonly shortWords: readonly string[];
   readonly isSelfContained: boolean;
 }
 
@@ -27,23 +26,19 @@ const entryFields: ReadonlySet<string | undefined> = new Set(["group", "order", 
 
 /** Where to insert which texts into a module, so that its lists get their stamps. `isOwn`: whether it belongs to the program. */
 export function stampInsertionsOf(program: Node, code: string, isOwn: boolean): StampInsertion[] {
-  const stamps = [...stampsOf(program, code)];
+  const stamps = [...stampsOf(program)];
   const ofCalls = stamps.flatMap(([call, stamp]) => (stamp ? [stampInsertion(call, textOfStamp(stamp, true))] : []));
   if (!isOwn || !/\brow\b/.test(code)) return ofCalls;
   const listed = stamps.map(([call]): string | undefined => bare(call["arguments"][0])["name"]);
-  return [...ofCalls, ...stampsForOtherModules(program, code, listed)];
+  return [...ofCalls, ...stampsForOtherModules(program, listed)];
 }
 
 /** Another module may pass a function to `list`. So each one that makes entries, and is not `listed` here, gets its stamp as a property. */
-function* stampsForOtherModules(
-  program: Node,
-  code: string,
-  listed: readonly (string | undefined)[],
-): Iterable<StampInsertion> {
+function* stampsForOtherModules(program: Node, listed: readonly (string | undefined)[]): Iterable<StampInsertion> {
   const module = new ModuleValues(program);
   for (const [name, entry] of module.definitions) {
     if (listed.includes(name) || !someNode(entry, isEntryOfList)) continue;
-    const stamp = stampOfFunction(entry, module, code, () => false);
+    const stamp = stampOfFunction(entry, module, () => false);
     if (stamp === undefined) continue;
     const statement = (program["body"] as Node[]).find(({ end }) => end >= entry.end)!;
     const descriptor = `{value:${textOfStamp(stamp, true)}}`;
@@ -58,13 +53,13 @@ function isEntryOfList(node: Node): boolean {
 }
 
 /** The stamp as an expression. `hasNames` is false in a finished bundle, where the names of the source no longer exist. */
-export function textOfStamp({ shortWords, isSelfContained, ...slices }: CompiledStamp, hasNames: boolean): string {
+export function textOfStamp({ isSelfContained, ...slices }: CompiledStamp, hasNames: boolean): string {
   const members = Object.entries(slices).map(([name, { outerValues, ...slice }]) => {
     const values = hasNames ? `[${outerValues.map((value) => `()=>${value}`)}]` : '"unknown"';
     const last = outerValues.length === 0 ? "" : `,"outerValues":${values}`;
     return `"${name}":${JSON.stringify(slice).slice(0, -1)}${last}}`;
   });
-  return `{${members},"isSelfContained":${isSelfContained},"shortWords":${JSON.stringify(shortWords)}}`;
+  return `{${members},"isSelfContained":${isSelfContained}}`;
 }
 
 /** The calls that have room for a stamp, in the order of the text. The module may still have its types. */
@@ -89,11 +84,11 @@ function hasRoom(given: readonly Node[]): boolean {
 }
 
 /** The stamp of each call. It is undefined unless the function is written in the call, or at the top level of the module. */
-export function stampsOf(program: Node, code: string): Map<Node, CompiledStamp | undefined> {
+export function stampsOf(program: Node): Map<Node, CompiledStamp | undefined> {
   const calls = findListCalls(program);
   if (calls.length === 0) return new Map();
   const module = new ModuleValues(program);
-  return new Map(calls.map((each) => [each.call, stampOf(each, module, code)]));
+  return new Map(calls.map((each) => [each.call, stampOf(each, module)]));
 }
 
 /** Where to insert which text, so that the call gets the stamp. */
@@ -102,17 +97,16 @@ export function stampInsertion(call: Node, stamp: string): StampInsertion {
   return [given.at(-1)!.end, `${given.length === 1 ? ",void 0" : ""},${stamp}`];
 }
 
-function stampOf({ call, isCaptured }: ListCall, module: ModuleValues, code: string): CompiledStamp | undefined {
+function stampOf({ call, isCaptured }: ListCall, module: ModuleValues): CompiledStamp | undefined {
   const given = bare(call["arguments"][0]);
   const isNamed = given.type === "Identifier" && !isCaptured(given["name"]);
   const entry = isNamed ? module.definitions.get(given["name"]) : given;
-  return entry && stampOfFunction(entry, module, code, (name) => !isNamed && isCaptured(name));
+  return entry && stampOfFunction(entry, module, (name) => !isNamed && isCaptured(name));
 }
 
 function stampOfFunction(
   entry: Node,
   module: ModuleValues,
-  code: string,
   isCaptured: ListCall["isCaptured"],
 ): CompiledStamp | undefined {
   if (!isFunction(entry) || entry["params"].length > 1) return undefined;
@@ -123,22 +117,10 @@ function stampOfFunction(
   const group = hasher.hash([entry]);
   const order = hasher.hash(slices.results.map((values) => values.get("order")));
   const row = hasher.hash(slices.results.map((values) => values.get("row")));
-  return { group, order, row, shortWords: shortWordsOf(tree, code), isSelfContained: hasher.isSelfContained };
+  return { group, order, row, isSelfContained: hasher.isSelfContained };
 }
 
 /** Whether the node can use a variable without naming it. */
 function hidesVariables({ type, name }: Node): boolean {
   return type === "WithStatement" || name === "arguments" || name === "eval";
-}
-
-function shortWordsOf(tree: FunctionTree, code: string): string[] {
-  const words = new Set<string>();
-  for (const node of tree.nodes) {
-    const isVerbatim = tree.isFree(node) || node.type === "Literal" || node.type === "TemplateElement";
-    const name = propertyNameOf(node) ?? "";
-    const text = isVerbatim ? code.slice(node.start, node.end) : node.type === "Property" ? name : "";
-    for (const [word] of text.matchAll(/[\w$]+/g)) if (word.length <= 2) words.add(word);
-    if (/^#..?$/.test(name)) words.add(name);
-  }
-  return [...words];
 }

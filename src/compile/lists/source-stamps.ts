@@ -19,7 +19,7 @@ export class SourceStamps {
     this.#lines = new Lines(text);
     this.#calls = findListCalls(parse(filename, text));
     const script = withoutTypes(filename, text);
-    const stamps = [...stampsOf(parse("script.jsx", script), script).values()];
+    const stamps = [...stampsOf(parse("script.jsx", script)).values()];
     this.#stamps =
       stamps.length === this.#calls.length ? stamps.map((stamp) => stamp && textOfStamp(stamp, false)) : [];
   }

@@ -167,13 +167,8 @@ function callNamedHook(turn: ActiveTurn, name: string, hook: "born" | "restarted
 }
 
 function dropKeyTables(state: NodeState): void {
-  const written = touch(state);
-  delete written.keyed;
-  delete written.kinds;
-  delete written.isUndivided;
-  delete written.lists;
-  delete written.erasing;
-  delete written.sleep;
+  for (const table of ["keyed", "kinds", "isUndivided", "lists", "erasing", "sleep"] as const)
+    delete touch(state)[table];
 }
 
 /** `ofKeys` has an object for each class of the keys in the heap. */

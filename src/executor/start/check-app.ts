@@ -167,13 +167,8 @@ function remedyForTimers(lost: readonly string[]): { remedy?: string } {
   };
 }
 
-export function describeFit({
-  lost,
-  resumed,
-  fates,
-  stuck,
-  asleep,
-}: AppFit): Pick<UpgradeFacts, "lost" | "resumed" | "moved" | "doubtful" | "stuck"> {
+export function describeFit(fit: AppFit): Pick<UpgradeFacts, "lost" | "resumed" | "moved" | "doubtful" | "stuck"> {
+  const { lost, resumed, fates, stuck, asleep } = fit;
   const awake: Record<"moved" | "doubtful", string[]> = { moved: [], doubtful: [] };
   for (const [frame, fate] of fates)
     if ("move" in fate) awake[listOfMove(fate.move)].push(formatFrameMove(frame, fate.move));
@@ -259,19 +254,14 @@ function checkServices(state: NodeState, app: AppDefinition, isRollback: boolean
       `the data contain services that the app does not have: ${unlisted.join(", ")}`,
       { details: unlisted },
     );
-  const added = namedServices(state, app).filter((name) => !state.services.has(name));
   if (app.version !== state.version) return;
-  const remedy = "Raise the app's version: services are added and removed by an upgrade.";
-  if (gone.length > 0)
-    throw new MaceKenError(
-      "MK_APP_INVALID",
-      `the app removes services, but still has the version of the data: ${gone.join(", ")}`,
-      { remedy },
-    );
-  if (added.length > 0)
-    throw new MaceKenError("MK_APP_INVALID", `the app has services that the data do not have: ${added.join(", ")}`, {
-      remedy,
+  const added = namedServices(state, app).filter((name) => !state.services.has(name));
+  const refuse = (what: string, names: readonly string[]): MaceKenError =>
+    new MaceKenError("MK_APP_INVALID", `the app ${what}: ${names.join(", ")}`, {
+      remedy: "Raise the app's version: services are added and removed by an upgrade.",
     });
+  if (gone.length > 0) throw refuse("removes services, but still has the version of the data", gone);
+  if (added.length > 0) throw refuse("has services that the data do not have", added);
 }
 
 /**
@@ -293,9 +283,7 @@ function checkClasses({ state, missing, standIns, sleepers }: StoredData, stayin
       if (isSuspended(object) && !isGone(object)) frames.push(object);
       continue;
     }
-    const known = found.get(record);
-    if (known === undefined) found.set(record, { first: object, objects: 1 });
-    else known.objects++;
+    found.getOrInsert(record, { first: object, objects: 0 }).objects++;
   }
   const asleep = findMissingClasses(sleepers);
   const needed = missing.filter((record) => found.has(record) || asleep.has(record));
@@ -388,15 +376,15 @@ function formatObjects(count: number): string {
 }
 
 function countEqual(list: readonly string[]): string[] {
-  const counts = new Map<string, number>();
-  for (const each of list) counts.set(each, (counts.get(each) ?? 0) + 1);
-  return [...counts].map(([each, count]) => (count === 1 ? each : `${each} (${count} times)`));
+  return Array.from(
+    Map.groupBy(list, (each) => each),
+    ([each, { length }]) => (length === 1 ? each : `${each} (${length} times)`),
+  );
 }
 
 const maxListed = 20;
 
 function shortList(list: readonly string[]): string {
-  return list.length <= maxListed
-    ? list.join("; ")
-    : `${list.slice(0, maxListed).join("; ")}; and ${list.length - maxListed} more`;
+  const rest = list.length > maxListed ? `; and ${list.length - maxListed} more` : "";
+  return list.slice(0, maxListed).join("; ") + rest;
 }

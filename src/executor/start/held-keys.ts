@@ -2,7 +2,7 @@
  * Repairs the idempotency keys of held calls in the data of earlier versions (K10). These versions let such a key expire,
  * or stored its long "try later" like a final answer. A repetition of the request could then run beside the held call.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { formatHandler, isPathName, keyOfName, splitHandler } from "../../base/service-key.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { removeLetter } from "../../turn/state/dead-letters.ts";
@@ -60,7 +60,7 @@ function dropRepeated({ state, outputs }: ActiveTurn, letters: readonly [number,
     removeLetter(state, id);
     const what = formatHandler(`${input.service}.${input.method}`);
     const message = `dead letter ${id} is dropped, because its client has repeated ${what} with the same idempotency key`;
-    outputs.note({ level: "warn", message, fields: undefined });
+    outputs.note("warn", message);
   }
 }
 
@@ -95,12 +95,8 @@ function fingerprintOfStored(state: NodeState, request: HeldRequest, key: string
   const id = /^u ("(?:[^"\\]|\\.)*") /.exec(key)?.[1];
   const caller = id === undefined ? undefined : { id: JSON.parse(id) as string };
   const { method, args } = request;
-  try {
-    return fingerprintOf({ service: spellingOf(state, request.service), method, args, caller });
-  } catch (error) {
-    if (error instanceof MaceKenError) return undefined;
-    throw error;
-  }
+  const service = spellingOf(state, request.service);
+  return unlessThrown(MaceKenError, () => fingerprintOf({ service, method, args, caller }));
 }
 
 /** How a fingerprint writes the service with this stored name. */

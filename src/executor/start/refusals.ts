@@ -4,10 +4,8 @@ import { MaceKenError } from "../../base/error.ts";
 export class Refusals {
   readonly #errors: MaceKenError[] = [];
 
-  add(...given: ConstructorParameters<typeof MaceKenError>): MaceKenError {
-    const error = new MaceKenError(...given);
-    this.#errors.push(error);
-    return error;
+  add(...given: ConstructorParameters<typeof MaceKenError>): void {
+    this.#errors.push(new MaceKenError(...given));
   }
 
   /** Returns undefined if the check refuses the start. */

@@ -113,11 +113,7 @@ export class SleeperTrials {
     const reached = found.length === 0 ? undefined : reachableFrom(this.#ports.executor.state, roots, roots[0]);
     for (const { risk, objects } of found)
       if (objects.some((object) => reached!.has(object)))
-        for (const each of unreportedPartOf(risk, entries)) this.#add(each);
-  }
-
-  #add(risk: FieldRisk): void {
-    this.#risks.set(JSON.stringify(risk), risk);
+        for (const each of unreportedPartOf(risk, entries)) this.#risks.set(JSON.stringify(each), each);
   }
 
   /** Tries the examples that the warnings of the start need. */
@@ -227,9 +223,6 @@ function addCarried(object: object, entry: PlannedShape): void {
 }
 
 function workTagOf(work: object, subgraph: StoredSubgraph): string | undefined {
-  return work instanceof EffectState ? effectTagOf(work) : methodTagOf(work, shapeNumberIn(subgraph));
-}
-
-function shapeNumberIn({ objects, shapes }: StoredSubgraph): (object: object) => number {
-  return (object) => shapes[objects.indexOf(object)]!.number;
+  const shapeNumberOf = (object: object): number => subgraph.shapes[subgraph.objects.indexOf(object)]!.number;
+  return work instanceof EffectState ? effectTagOf(work) : methodTagOf(work, shapeNumberOf);
 }

@@ -6,7 +6,7 @@
  * uses. A *space* holds the keys of one kind. An *era* is the period between two upgrades in which a key fell asleep
  * (sleeper-plan.ts).
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";
 import { StandInRecord } from "../../heap/classes/class-registry.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
@@ -67,8 +67,13 @@ export class SleepingCode {
       else {
         const { era, space } = parsed;
         const id = `${era} ${parsed.shape}`;
-        const entry = shapes.get(id) ?? { era, shape: this.#shapeAt(parsed.shape), tags: [], keys: 0, spaces: [] };
-        shapes.set(id, entry);
+        const entry = shapes.getOrInsert(id, {
+          era,
+          shape: this.#shapeAt(parsed.shape),
+          tags: [],
+          keys: 0,
+          spaces: [],
+        });
         entry.tags.push(tag);
         entry.keys += count;
         if (space === undefined) continue;
@@ -108,13 +113,8 @@ export class SleepingCode {
 
   /** A specimen of a key's service. Undefined if no such key sleeps, or if it cannot be read. */
   specimenOfKey(name: string): object | undefined {
-    try {
-      const sleeper = this.sleepers.find(name);
-      return sleeper && makeBare(this.#shapeAt(serviceTagOf(sleeper).shape).record!);
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return undefined;
-    }
+    const sleeper = unlessThrown(MaceKenError, () => this.sleepers.find(name));
+    return sleeper && makeBare(this.#shapeAt(serviceTagOf(sleeper).shape).record!);
   }
 
   /** The first keys of each kind, which serve as examples. Damaged files only make them fewer. */

@@ -178,16 +178,12 @@ export class StartCheck {
     const rolledBackFrames = this.#rolledBackFrames;
     requireSamePart(state, name, part);
     const { classes, standIns } = this.#loader;
-    const data = {
-      state,
-      missing: classes.missing,
-      standIns,
-      survey,
-      changes,
-      keys: new KeyView(this.#executor),
-      sleepers,
-    };
-    const fit = checkApp(data, app, takesBack);
+    const keys = new KeyView(this.#executor);
+    const fit = checkApp(
+      { state, missing: classes.missing, standIns, survey, changes, keys, sleepers },
+      app,
+      takesBack,
+    );
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
     if (this.findings.upgrade.stuck.length > 0)
@@ -248,14 +244,14 @@ export class StartCheck {
     const executor = this.#executor;
     this.findings.findChangedTimers = (awake, found) => findChangedTimers(executor, clock, sleepers.code, awake, found);
     if (sleepers.code.services.size === 0) return [];
-    const { setFields } = this.#loader.risks!;
-    const trials = new SleeperTrials(sleepers, {
+    const ports = {
       executor,
       last: this.#last!,
       problems: this.#problems,
-      setFields,
+      setFields: this.#loader.risks!.setFields,
       clock,
-    });
+    };
+    const trials = new SleeperTrials(sleepers, ports);
     if (this.#mayChangeSleepers) trials.tryExamples();
     trials.requireNoHarm();
     requireNoLoss([...this.#harm, ...trials.warnings()], this.#options.acceptLoss);
@@ -277,8 +273,7 @@ export class StartCheck {
 }
 
 function unsetFields(changes: readonly ClassChange[]): Map<string, readonly string[]> {
-  const fields = new Map<string, readonly string[]>();
-  for (const { name, unset } of changes)
-    if (unset.length > 0) fields.set(name, [...(fields.get(name) ?? []), ...unset]);
+  const fields = new Map<string, string[]>();
+  for (const { name, unset } of changes) if (unset.length > 0) fields.getOrInsert(name, []).push(...unset);
   return fields;
 }

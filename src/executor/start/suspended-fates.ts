@@ -83,10 +83,7 @@ export function suspendedFates(
         ...(number === frame.$at ? {} : { number }),
         ...becomes(frame, removed, mayBeLost(frame) || app.missingMethods !== "refuse"),
       };
-      const key = JSON.stringify(fate);
-      const known = found.get(key);
-      if (known === undefined) found.set(key, { ...fate, count });
-      else known.count += count;
+      found.getOrInsert(JSON.stringify(fate), { ...fate, count: 0 }).count += count;
     }
   return [...found.values()];
 }
@@ -110,27 +107,19 @@ function becomes(
   if ("method" in fate) return { becomes: "resumed", where: fate.method, why: null };
   if ("why" in fate) return lost(fate.why);
   const { move } = fate;
-  const moved = {
+  return {
     becomes: move.isInPlace ? "unchanged" : "moved",
     where: `${move.file}:${move.line}`,
     why: null,
-    ...(move.isInPlace && { hasOtherHelpers: true as const }),
-  } as const;
-  return { ...moved, ...(move.hasOtherArguments && { keepsArguments: true }), ...(move.note && { note: move.note }) };
+    ...(move.isInPlace && { hasOtherHelpers: true }),
+    ...(move.hasOtherArguments && { keepsArguments: true }),
+    ...(move.note && { note: move.note }),
+  };
 }
 
 /** `Bank.transfer, waiting at its await 1 (3 times): goes on in the new text, bank.ts:12`. */
-export function formatSuspendedFate({
-  function: title,
-  await: at,
-  number,
-  keepsArguments,
-  note,
-  count,
-  becomes: what,
-  where,
-  why,
-}: SuspendedFate): string {
+export function formatSuspendedFate(fate: SuspendedFate): string {
+  const { number = fate.await, keepsArguments, note, count, where, why } = fate;
   const ways = {
     unchanged: `goes on in ${where}`,
     moved: `goes on in the new text, ${where}${keepsArguments ? `, with what it asked for: ${keptArguments}` : ""}${note === undefined ? "" : `; note: ${note}`}`,
@@ -139,7 +128,7 @@ export function formatSuspendedFate({
     "dead-letter": `is left as a dead letter: ${why}`,
     refused: `cannot go on: ${why}`,
   };
-  return `${title}, waiting at its await ${number ?? at}${count === 1 ? "" : ` (${count} times)`}: ${ways[what]}`;
+  return `${fate.function}, waiting at its await ${number}${count === 1 ? "" : ` (${count} times)`}: ${ways[fate.becomes]}`;
 }
 
 /** An entry of `static resume`, and the suspended calls whose code has changed. */

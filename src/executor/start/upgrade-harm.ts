@@ -66,25 +66,13 @@ export function distinct(warnings: readonly UpgradeWarning[]): UpgradeWarning[] 
 function reachableRisks(state: NodeState, found: readonly FoundRisk[]): FieldRisk[] {
   if (found.length === 0) return [];
   const unseen = new Map(found.map(({ risk, objects }) => [risk, new Set(objects)]));
-  // Iterating a Set also visits what is added meanwhile.
-  const reached = new Set<object>();
-  const add = (value: unknown): void => {
-    if (typeof value !== "object" || value === null || reached.has(value)) return;
-    reached.add(value);
+  // Suspended and held calls go on with their variables. Iterating a Set also visits what is added meanwhile.
+  const reached = new Set<unknown>([...Array.from(labelsOfRoot(state), ([, value]) => value), state.suspended]);
+  for (const value of reached) {
+    if (typeof value !== "object" || value === null) continue;
     for (const [risk, objects] of unseen) if (objects.has(value)) unseen.delete(risk);
-  };
-  const addAll = (children: Iterable<[string, unknown]>): void => {
-    for (const [, value] of children) {
-      if (unseen.size === 0) return;
-      add(value);
-    }
-  };
-  addAll(labelsOfRoot(state));
-  // Suspended and held calls go on with their variables.
-  add(state.suspended);
-  for (const object of reached) {
     if (unseen.size === 0) break;
-    addAll(childrenOfObject(object));
+    for (const [, child] of childrenOfObject(value)) if (typeof child === "object") reached.add(child);
   }
   return found.map(({ risk }) => risk).filter((risk) => !unseen.has(risk));
 }

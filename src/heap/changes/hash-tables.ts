@@ -75,12 +75,7 @@ type Sized = { readonly size: number };
 const tables = new WeakMap<Sized, HashTable>();
 
 export function tableOf(collection: Sized): HashTable {
-  let table = tables.get(collection);
-  if (table === undefined) {
-    table = new HashTable(collection.size);
-    tables.set(collection, table);
-  }
-  return table;
+  return tables.getOrInsertComputed(collection, () => new HashTable(collection.size));
 }
 
 /** Call it before a key that exists is deleted. */

@@ -90,11 +90,10 @@ export class SubgraphReader {
 
   /** The objects of the subgraph whose classes have changed since it was stored. Undefined if there are none. */
   findOutdated({ objects, shapes }: StoredSubgraph, past: PastCode): OutdatedObjects | undefined {
-    let known = this.#pasts.get(past);
-    if (known === undefined) {
-      known = { model: new OutdatedObjects(this.#heap.shapes, past), current: new Set() };
-      this.#pasts.set(past, known);
-    }
+    const known = this.#pasts.getOrInsertComputed(past, () => ({
+      model: new OutdatedObjects(this.#heap.shapes, past),
+      current: new Set(),
+    }));
     const { model, current } = known;
     let outdated: OutdatedObjects | undefined;
     for (let i = 0; i < objects.length; i++) {

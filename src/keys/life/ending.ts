@@ -161,11 +161,10 @@ function warnOfOutlivingCalls({ state, ports }: ActiveTurn, work: KeyWork, name:
 }
 
 function noteWaitingCaller({ outputs }: ActiveTurn, name: string): void {
-  outputs.note({
-    level: "info",
-    message: `the key ${formatName(name)} has ended while a caller waits for it. Its other calls go on, and may still answer; when they are over, the caller gets MK_CANCELLED`,
-    fields: undefined,
-  });
+  outputs.note(
+    "info",
+    `the key ${formatName(name)} has ended while a caller waits for it. Its other calls go on, and may still answer; when they are over, the caller gets MK_CANCELLED`,
+  );
 }
 
 /** The ended keys in which a handler still waits, and that `ended` does not list because a release before 0.4.0 has ended them. */

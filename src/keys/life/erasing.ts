@@ -152,7 +152,7 @@ function stall({ state, outputs }: ActiveTurn, root: string, damage: MaceKenErro
   if (sorted.stalledErasures === undefined) touch(sorted).stalledErasures = new Set();
   sorted.stalledErasures!.add(root);
   const what = `${formatName(root)} is erased, except for data that cannot be read. The next start tries again`;
-  outputs.note({ level: "error", message: `${what}: ${damage}`, fields: { remedy: damage.remedy } });
+  outputs.note("error", `${what}: ${damage}`, { remedy: damage.remedy });
 }
 
 /** A kind below an erased key, and what the names of its keys there begin with. */

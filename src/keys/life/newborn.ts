@@ -31,11 +31,11 @@ export function addKey({ state, outputs }: ActiveTurn, name: string, service: ob
   state.keyed!.set(name, service);
   if (state.pausedOwners?.has(name) !== true) return;
   const owner = formatName(name);
-  outputs.note({
-    level: "warn",
-    message: `${owner} is new, but effects are paused for that name, perhaps for an earlier owner. They wait until they are resumed`,
-    fields: { remedy: `If the pause is not meant for it: maceken effects resume DIR --owner ${shellWord(owner)}` },
-  });
+  outputs.note(
+    "warn",
+    `${owner} is new, but effects are paused for that name, perhaps for an earlier owner. They wait until they are resumed`,
+    { remedy: `If the pause is not meant for it: maceken effects resume DIR --owner ${shellWord(owner)}` },
+  );
 }
 
 /** A keyed service that the running turn has made for its own request. */

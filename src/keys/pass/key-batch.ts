@@ -11,7 +11,6 @@ import type { DeclaredList } from "../../service/kinds.ts";
 import type { Lists } from "../../lists/lists.ts";
 import { batchCost, costOfKey } from "../../lists/rows/batches.ts";
 import { enteredGroups } from "../../lists/rows/duplicates.ts";
-import { replicateRows } from "../../lists/rows/global-rows.ts";
 import { notePresent } from "../../lists/rows/missing-keys.ts";
 import { areSameRows, type ListedKey, rowsIn } from "../../lists/rows/row-format.ts";
 import { rowsOfSleeper, withdrawRows } from "../../lists/rows/sleeper-rows.ts";
@@ -32,6 +31,7 @@ import { isSharedTag } from "../../turn/sorted/shared-objects.ts";
 import type { Sleeper, StoredRows } from "../../turn/state/key-tables.ts";
 import { LeftOutKeys } from "./left-out-keys.ts";
 import type { SleeperUpgrades } from "./sleeper-upgrades.ts";
+import { replicateRows } from "../../lists/rows/global-rows.ts";
 
 /** A batch also ends when the encoded objects of its sleepers have this size. */
 const maxImageBytes = 512 * 1024;

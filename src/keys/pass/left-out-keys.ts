@@ -59,7 +59,7 @@ export class LeftOutKeys {
       if (stored.hasUncomparedKeys === true) continue;
       touch(stored).hasUncomparedKeys = true;
       const message = `${String(error)}. Such keys keep their rows in the list ${id}, and the next start compares it again`;
-      outputs.note({ level: "warn", message, fields: undefined });
+      outputs.note("warn", message);
     }
   }
 }

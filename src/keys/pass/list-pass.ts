@@ -4,7 +4,7 @@
  * the listed keys, such as an organisation above its tickets) goes first if somebody waits for its list.
  */
 import { upkeepService } from "../../base/service-key.ts";
-import { isDamage, lastDamagedKeys } from "../../base/sorted-files.ts";
+import { lastDamagedKeys, unlessDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type DeclaredList, type KindDefinition, prefixBelow } from "../../service/kinds.ts";
 import { endComparison, type ListPasses } from "../../lists/rebuild/list-passes.ts";
@@ -141,12 +141,8 @@ export class ListPass {
   /** Leaves out the keys that are gone, and the damaged ones, which the scan reports when it comes to them. */
   *#find({ keyed }: NodeState, names: readonly string[]): Iterable<string | Sleeper> {
     for (const name of names) {
-      try {
-        const key = keyed!.has(name) ? name : this.#lists.sleepers.find(name);
-        if (key !== undefined) yield key;
-      } catch (error) {
-        if (!isDamage(error)) throw error;
-      }
+      const key = keyed!.has(name) ? name : unlessDamage(() => this.#lists.sleepers.find(name));
+      if (key !== undefined) yield key;
     }
   }
 

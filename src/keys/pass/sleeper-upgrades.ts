@@ -117,7 +117,7 @@ export class SleeperUpgrades {
     pass.woken++;
     if (pass.woken % keysBetweenNotes !== 0) return;
     const message = `${pass.woken} sleeping keys are upgraded, and at most ${countDueKeys(state)} are left`;
-    outputs.note({ level: "info", message, fields: undefined });
+    outputs.note("info", message);
   }
 
   // ---- failures
@@ -170,7 +170,7 @@ export function noteFailedUpgrade({ state, outputs }: ActiveTurn, error: MaceKen
   pass.failed++;
   if (pass.failed > maxNotedFailures) return;
   const fields = { stack: stackOf(error.cause ?? error), remedy: error.remedy };
-  outputs.note({ level: "error", message: String(error), fields });
+  outputs.note("error", String(error), fields);
 }
 
 /** The entry of a key as if it fell asleep now. The first object of the image is its service. */

@@ -89,14 +89,14 @@ function finish({ state, outputs }: ActiveTurn, pass: UpgradePass): void {
   const left = countDueKeys(state);
   if (left === 0) {
     delete touch(state.sleep!).pass;
-    outputs.note({ level: "info", message: "all sleeping keys are upgraded", fields: undefined });
+    outputs.note("info", "all sleeping keys are upgraded");
     return;
   }
   touch(pass).after = null;
   const count = Math.min(left, pass.failed || left);
-  outputs.note({
-    level: "error",
-    message: `${count === 1 ? "1 sleeping key" : `${count} sleeping keys`} could not be upgraded. The next start tries again`,
-    fields: { remedy: "`maceken upgrade --dry-run` names the keys and their errors." },
-  });
+  outputs.note(
+    "error",
+    `${count === 1 ? "1 sleeping key" : `${count} sleeping keys`} could not be upgraded. The next start tries again`,
+    { remedy: "`maceken upgrade --dry-run` names the keys and their errors." },
+  );
 }

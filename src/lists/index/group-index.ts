@@ -4,9 +4,10 @@
  */
 import { LinkedMap } from "../../base/collections/linked-map.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
-import { partitionPoint, type SpanBounds, type SpanReader } from "../scan/row-spans.ts";
+import type { SpanBounds, SpanReader } from "../scan/row-spans.ts";
 import { ScannedRow } from "../scan/scanned-row.ts";
 import { Segment } from "./segment.ts";
+import { partitionPoint } from "../../base/first-items.ts";
 
 export const allPositions: SpanBounds = { from: "", below: afterAll };
 /** One read, or one step through the pending changes, takes about this many bytes of rows. */

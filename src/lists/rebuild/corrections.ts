@@ -114,5 +114,5 @@ function reportFirstCorrection({ state, outputs }: ActiveTurn, { id }: DeclaredL
   if (comparison.hasCorrected === true) return;
   touch(comparison).hasCorrected = true;
   const message = `the comparison of the list ${id} has found outdated rows, and corrects them`;
-  outputs.note({ level: "info", message, fields: undefined });
+  outputs.note("info", message);
 }

@@ -3,7 +3,6 @@
  * function runs on an awake key as it is, and on a private copy of a sleeper. Only a sleeper whose upgrade is due wakes.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { isDamage } from "../../base/sorted-files.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import { rowsOfSleeper } from "../rows/sleeper-rows.ts";
 import { storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
@@ -11,6 +10,7 @@ import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import type { EnteredKey } from "../../turn/current/entered-keys.ts";
 import type { Sleeper, StoredRows } from "../../turn/state/key-tables.ts";
 import type { RebuiltRows } from "./moved-rows.ts";
+import { unlessDamage } from "../../base/sorted-files.ts";
 
 /** The limits for one turn are as high as those of its direct calls, but are counted apart from them. */
 const maxComputed = { keys: 2_000, imageBytes: 16 * 1024 * 1024 } as const;
@@ -42,9 +42,7 @@ export class FreshRows {
 
   /** Call it before a handler of the key runs. Only the first call counts. `rebuilt` is undefined if the list's function fails. */
   enter(list: DeclaredList, key: EnteredKey, rebuilt: RebuiltRows | undefined): void {
-    const ofKey = this.#ofEntered.get(key) ?? new Map<DeclaredList, FreshKey | undefined>();
-    this.#ofEntered.set(key, ofKey);
-    if (!ofKey.has(list)) ofKey.set(list, rebuilt && { rebuilt, visible: rebuilt.after });
+    this.#ofEntered.getOrInsert(key, new Map()).getOrInsert(list, rebuilt && { rebuilt, visible: rebuilt.after });
   }
 
   atEntry(list: DeclaredList, key: EnteredKey): RebuiltRows | undefined {
@@ -65,19 +63,13 @@ export class FreshRows {
     const key = entered.findByName(name, state.keyed!);
     if (key !== undefined && (key.mayHaveChanged || this.#ofEntered.has(key)))
       return this.#ofEntered.get(key)?.get(list);
-    const known = this.#ofOthers.get(name) ?? new Map<DeclaredList, FreshKey | undefined>();
+    const known = this.#ofOthers.getOrInsert(name, new Map());
     if (known.has(list)) return known.get(list);
-    this.#ofOthers.set(name, known);
     if (this.#ofOthers.size > maxComputed.keys || this.#lists.isBeingErased(state, name)) return undefined;
     if (this.#turn.keys!.isRebuildParked(name)) return undefined;
-    try {
-      const awake = state.keyed!.get(name);
-      if (awake === undefined) return this.#ofSleeper(list, name);
-      return this.#compute(list, name, awake, storedList(state, list.id).rows.get(name));
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      return undefined;
-    }
+    const awake = state.keyed!.get(name);
+    if (awake === undefined) return unlessDamage(() => this.#ofSleeper(list, name));
+    return this.#compute(list, name, awake, storedList(state, list.id).rows.get(name));
   }
 
   #ofSleeper(list: DeclaredList, name: string): FreshKey | undefined {
@@ -90,12 +82,8 @@ export class FreshRows {
     if (this.#imageBytes > maxComputed.imageBytes) return undefined;
     const copy = turn.keys!.upToDateCopyOf(turn, sleeper);
     if (copy === undefined) return this.#upgrade(sleeper) ? this.of(list, name) : undefined;
-    return this.#compute(
-      list,
-      name,
-      copy,
-      rowsOfSleeper(sleepers.store, storedList(turn.state, list.id), sleeper.rows),
-    );
+    const before = rowsOfSleeper(sleepers.store, storedList(turn.state, list.id), sleeper.rows);
+    return this.#compute(list, name, copy, before);
   }
 
   #upgrade(sleeper: Sleeper): boolean {

@@ -8,7 +8,6 @@ import { Writer } from "../../codec/writer.ts";
 import { type ListDefinition, type Slice, slices, type SliceStamp } from "../../service/list.ts";
 import type { StoredList } from "../../turn/state/key-tables.ts";
 import { searchVersion } from "../../service/words.ts";
-import { hasRenamingWithHash } from "./minified-renaming.ts";
 
 type SliceIdentity = Pick<SliceStamp, "hash" | "fields">;
 
@@ -49,18 +48,14 @@ const catchGuardEnd = /\}finally\{[\w$]+&&__macekenBarrier\.t\([\w$]+\);?\}\}/g;
 
 /** The source of a list: a hash of the text of its function, and of `unique`. White space and catch guards do not count. */
 export function hashOfFunction({ entry, isUnique }: ListDefinition): string {
-  return hash53(hashedBytes(textOf(entry), isUnique)).toString(36);
+  const writer = new Writer();
+  writer.string(textOf(entry).replace(/\s+/g, "").replace(catchGuardStart, "").replace(catchGuardEnd, ""));
+  if (isUnique) writer.string("unique");
+  return hash53(writer.view()).toString(36);
 }
 
 function textOf(entry: ListDefinition["entry"]): string {
   return withoutHints(Function.prototype.toString.call(entry));
-}
-
-function hashedBytes(text: string, isUnique: boolean): Uint8Array {
-  const writer = new Writer();
-  writer.string(text.replace(/\s+/g, "").replace(catchGuardStart, "").replace(catchGuardEnd, ""));
-  if (isUnique) writer.string("unique");
-  return writer.view();
 }
 
 /** `program`, `helpers`: their hashes. Undefined if there is nothing to store. */
@@ -122,10 +117,15 @@ export function compareFunction(
   const isToggled = hasSourceWith(!isUnique);
   const isSameText = isToggled || hasSourceWith(isUnique);
   if (stamp === undefined || before?.source !== stored.source) {
-    const isSame = isSameText || wasMinifiedOtherwise(definition, stored.source);
     const wasUnique = isToggled ? !isUnique : isUnique;
-    const slice = isSame ? undefined : "group";
-    return { slice, isSameText: isSame, hasStamps: false, ...hashes, wasUnique, followed: [] };
+    return {
+      slice: isSameText ? undefined : "group",
+      isSameText,
+      hasStamps: false,
+      ...hashes,
+      wasUnique,
+      followed: [],
+    };
   }
   return {
     slice: firstDifference(before, identitiesOf(definition), renames),
@@ -150,11 +150,4 @@ function firstDifference(
     const fields = before[slice].fields.map((field) => renames.get(field) ?? field);
     return before[slice].hash !== now[slice].hash || JSON.stringify(fields) !== JSON.stringify(now[slice].fields);
   });
-}
-
-function wasMinifiedOtherwise({ entry, stamp, isUnique }: ListDefinition, source: string): boolean {
-  if (stamp === undefined) return false;
-  const text = textOf(entry);
-  const encode = (renamed: string): Uint8Array => hashedBytes(renamed, isUnique);
-  return hasRenamingWithHash(text, stamp.shortWords, encode, Number.parseInt(source, 36));
 }

@@ -101,7 +101,7 @@ export class ListPasses {
   #announce({ outputs }: ActiveTurn, { id, kind }: DeclaredList, action: string, reason: string): void {
     const keys = this.#lists.names.count(kind);
     const message = `the list ${id} is ${action} ${keys === 1 ? "1 key" : `${keys} keys`}, because ${reason}`;
-    if (keys > 0) outputs.note({ level: "info", message, fields: undefined });
+    if (keys > 0) outputs.note("info", message);
   }
 
   /** Whether the cursor has passed these keys. If not, their owner moves to the front. `prefix`: empty for all keys. */
@@ -111,9 +111,7 @@ export class ListPasses {
       const [next] = this.#lists.names.withPrefix(kind, prefix, doneUpTo(cursor, prefix), () => {});
       if (next === undefined) return true;
     }
-    const prefixes = this.wantedOwners.get(kind) ?? new Set<string>();
-    prefixes.add(prefix);
-    this.wantedOwners.set(kind, prefixes);
+    this.wantedOwners.getOrInsert(kind, new Set()).add(prefix);
     return false;
   }
 }

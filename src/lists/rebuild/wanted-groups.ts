@@ -21,11 +21,10 @@ export class WantedGroups {
   readonly #waiting: WantedGroup[] = [];
 
   add(list: DeclaredList, rebuild: Rebuild, group: string, names: string[]): void {
-    const groups = this.#ofRebuilds.get(rebuild) ?? new Map<string, WantedGroup>();
+    const groups = this.#ofRebuilds.getOrInsert(rebuild, new Map());
     if (names.length < minKeys || groups.has(group) || this.#waiting.length === maxWaiting) return;
     const wanted = { list, names };
     groups.set(group, wanted);
-    this.#ofRebuilds.set(rebuild, groups);
     this.#waiting.push(wanted);
   }
 

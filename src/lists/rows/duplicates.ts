@@ -3,7 +3,6 @@
  * reject anything. So after each rebuild a search goes through the list, and stops at the first such group. When a key leaves that group,
  * the search goes on. The list thus stores one position, however many duplicates it has.
  */
-import { isDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
@@ -13,6 +12,7 @@ import type { StoredList, StoredRows } from "../../turn/state/key-tables.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { groupOfRow, maxRowsPerKey, positionOfRow, rowsIn, splitPosition } from "./row-format.ts";
 import { scanRowsOnDisk } from "./rows-on-disk.ts";
+import { unlessDamage } from "../../base/sorted-files.ts";
 
 /** A batch that lies within one group has rows of several keys, so every batch finds a duplicate or reaches a further group. */
 const batchRows = maxRowsPerKey + 1;
@@ -50,11 +50,9 @@ export function searchBatch(
 ): void {
   const range = { from: stored.duplicates!.from, below: afterAll };
   const onDisk: string[] = [];
-  try {
+  unlessDamage(() => {
     for (const row of scanRowsOnDisk(store, stored, range)) if (onDisk.push(row) === batchRows) break;
-  } catch (error) {
-    if (!isDamage(error)) throw error;
-  }
+  });
   const batch = [...index.first(batchRows, range.from, range.below), ...onDisk].sort().slice(0, batchRows);
   const found = findSharedGroup(list, batch);
   if (found !== undefined) touch(stored).duplicates = { from: found, isFound: true };
@@ -63,7 +61,7 @@ export function searchBatch(
   if (found === undefined) return;
   const message = `the list ${list.id} is unique, but has duplicates. Their keys stay, and no other key can join them`;
   const remedy = `\`maceken list DIR ${list.id}\` shows the groups. Change or erase all keys of a group but one.`;
-  turn.outputs.note({ level: "warn", message, fields: { remedy } });
+  turn.outputs.note("warn", message, { remedy });
 }
 
 /** The first group that has rows of several keys. The rows are in order. */

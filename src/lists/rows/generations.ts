@@ -106,8 +106,7 @@ export function noteMove(state: NodeState, list: StoredList, owner: string | nul
   const generation = generationOf(rebuild)!;
   if (rebuild.generation === undefined) noteMoveOfGroups(list, groups.map(hashOfGroup), generation);
   else forgetMovedGroups(list);
-  if (owner === null) noteMoveOfAll(list, generation);
-  else noteMoveOfOwner(list, owner, generation);
+  noteMoveOfOwner(list, owner, generation);
 }
 
 /** Like `noteMove`, for a comparison. The list is read all the time, so each turn needs a new generation. */
@@ -118,8 +117,7 @@ export function noteCorrectedMove(
   generation: number,
 ): void {
   noteMoveOfGroups(list, groups.map(hashOfGroup), generation);
-  if (owner === null) noteMoveOfAll(list, generation);
-  else noteMoveOfOwner(list, owner, generation);
+  noteMoveOfOwner(list, owner, generation);
 }
 
 /** Lets the next moves of a rebuild outdate the cursors of stale pages. Its provisional positions stay valid. */
@@ -135,7 +133,8 @@ export function noteMoveOfAll(list: StoredList, generation: number): void {
   if (generation > (list.movedIn ?? 0)) touch(list).movedIn = generation;
 }
 
-function noteMoveOfOwner(list: StoredList, owner: string, generation: number): void {
+function noteMoveOfOwner(list: StoredList, owner: string | null, generation: number): void {
+  if (owner === null) return noteMoveOfAll(list, generation);
   if (lastMoveOf(list, owner) >= generation) return;
   if (list.movedOwners === undefined) touch(list).movedOwners = new Map();
   const forgotten = remember(list.movedOwners!, owner, generation, maxMovedOwners);

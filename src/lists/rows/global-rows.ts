@@ -51,9 +51,7 @@ export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boo
 
 /** The message is kept until `flushToFirstPart`. */
 export function sendToFirstPart(turn: ActiveTurn, message: CopyMessage): void {
-  const messages = unsent.get(turn);
-  if (messages === undefined) unsent.set(turn, [message]);
-  else messages.push(message);
+  unsent.getOrInsert(turn, []).push(message);
 }
 
 /** Call it just before the turn commits. A rebuild must not end while part 0 holds back some of its rows, so `end` goes last. */
@@ -80,13 +78,7 @@ function send(turn: ActiveTurn, [method, ...args]: CopyMessage): void {
 }
 
 /** Tells part 0 the rows of a key, if it collects those of this list. */
-export function replicateRows(
-  turn: ActiveTurn,
-  id: string,
-  list: StoredList,
-  name: string,
-  rows: StoredRows | undefined,
-): void {
+export function replicateRows(turn: ActiveTurn, id: string, list: StoredList, name: string, rows?: StoredRows): void {
   if (isReplicated(turn.state, list)) sendToFirstPart(turn, ["rows", id, turn.state.part!.index, name, rows]);
 }
 
@@ -152,7 +144,7 @@ function applyRows(turn: ActiveTurn, stored: StoredLists, [, id, part, name, row
   } catch (error) {
     if (!isDamage(error)) throw error;
     const why = `the rows of part ${part} in the list ${id} are requested again, because ${error.message}`;
-    outputs.note({ level: "error", message: why, fields: undefined });
+    outputs.note("error", why);
     copies!.delete(part);
     requestRows(turn, id, part);
     return;

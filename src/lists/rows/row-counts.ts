@@ -4,7 +4,7 @@
  * counts of the groups that it changes, and the name of a group leaves the files together with its last row.
  */
 import { assert } from "../../base/assert.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { MayWait } from "../../turn/running/needs.ts";
@@ -110,19 +110,10 @@ export class RowCounts {
       if (change === 0 || isDropped(group)) continue;
       const key = group + afterAll;
       if (++work % perSlice.counts === 0) yield;
-      const stored = this.#tryStoredCount(key);
+      // A damaged block must not stop sweeps.
+      const stored = unlessThrown(MaceKenError, () => this.count(key) - this.changeOf(key));
       if (stored === undefined) entries.set(key, unknownCount);
       else entries.set(key, stored + change > 0 ? encodeCount(stored + change) : null);
-    }
-  }
-
-  /** A damaged block must not stop sweeps. */
-  #tryStoredCount(key: string): number | undefined {
-    try {
-      return this.count(key) - this.changeOf(key);
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return undefined;
     }
   }
 }

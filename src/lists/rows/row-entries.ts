@@ -17,7 +17,7 @@ import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
 import type { ListCopy, NumberedRows, StoredList, StoredRows } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
-import { rowsIn } from "./row-format.ts";
+import { rowsIn, withoutValue } from "./row-format.ts";
 import { endOfSequence } from "./sortable.ts";
 
 export const allRowEntries: readonly KeyRange[] = [
@@ -82,12 +82,8 @@ export function copiedRowsKey(table: number, name: string): string {
   return `o${table} ${name}`;
 }
 
-function valueStart(row: string): number {
-  return endOfSequence(row, endOfSequence(row, 0));
-}
-
 export function rowKey(table: number, row: string): string {
-  return rowPrefix(table) + row.slice(0, valueStart(row));
+  return rowPrefix(table) + withoutValue(row);
 }
 
 export function rowInEntry(key: string, value: Uint8Array): string {
@@ -99,8 +95,8 @@ export function rowInEntry(key: string, value: Uint8Array): string {
 /** Adds the entries of the rows to a batch. */
 export function packRows(table: number, rows: StoredRows, entries: Map<string, Uint8Array>): void {
   for (const row of rowsIn(rows)) {
-    const start = valueStart(row);
-    entries.set(rowPrefix(table) + row.slice(0, start), bytesOfText(row.slice(start)));
+    const position = withoutValue(row);
+    entries.set(rowPrefix(table) + position, bytesOfText(row.slice(position.length)));
   }
 }
 
@@ -128,9 +124,9 @@ export function replaceOnDisk(
 ): void {
   const prefix = rowPrefix(table.table);
   const gone = new Map<string, string>();
-  for (const row of rowsIn(before)) gone.set(row.slice(0, valueStart(row)), row);
+  for (const row of rowsIn(before)) gone.set(withoutValue(row), row);
   for (const row of rowsIn(after)) {
-    const position = row.slice(0, valueStart(row));
+    const position = withoutValue(row);
     const former = gone.get(position);
     gone.delete(position);
     if (former === undefined) store.put(prefix + position, row.slice(position.length));

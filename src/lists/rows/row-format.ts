@@ -97,7 +97,7 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
   if (listed.length > maxRowsPerKey)
     throw new InvalidRow(`returned ${listed.length} rows; the limit for one key is ${maxRowsPerKey}`);
   const owner = list.isGlobal ? undefined : params[0];
-  const keyText = encodeAll(list.isGlobal ? params : params.slice(1));
+  const keyText = (list.isGlobal ? params : params.slice(1)).map(encodeSortable).join("");
   // Rows of one key with the same group and order are numbered, so that each has a position of its own.
   const duplicates = listed.length > 1 ? new Map<string, number>() : undefined;
   let textLength = 0;
@@ -196,10 +196,6 @@ function encodeOrRefuse(value: unknown, where: string, refuse: (what: string) =>
     throw refuse(`${where} a ${temporalName}; use a number such as its epochMilliseconds, or its toString()`);
   const what = typeof value === "number" ? "NaN" : typeof value === "object" ? "an object" : `a ${typeof value}`;
   throw refuse(`${where} ${what}; only null, booleans, numbers and texts can be sorted`);
-}
-
-function encodeAll(params: readonly string[]): string {
-  return params.map(encodeSortable).join("");
 }
 
 function encodeValue(row: unknown): string {

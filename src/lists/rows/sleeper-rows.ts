@@ -41,9 +41,7 @@ export function packRowsOfKey(state: NodeState, name: string, entries: Map<strin
  * Whether the key's rows are still those that were packed. A rebuild may have changed them without a turn of the key.
  */
 export function stillHasRows({ lists }: NodeState, name: string, packed: KeyRows): boolean {
-  for (const { table, rows } of lists?.values() ?? [])
-    if (!areSameRows(rows.get(name), packed.get(table))) return false;
-  return true;
+  return lists?.values().every(({ table, rows }) => areSameRows(rows.get(name), packed.get(table))) ?? true;
 }
 
 export function rowsFallAsleep({ lists }: NodeState, name: string): void {

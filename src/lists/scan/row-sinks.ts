@@ -2,11 +2,11 @@
  * Passes the matching rows of a scan to its visitor. In the groups of `anyOf`, a key can have several rows with one
  * order, which are called *siblings*. They may be one thing under several tags, or the different lines of a bill.
  */
-import { compareTexts } from "../../base/first-items.ts";
+import { compareTexts, partitionPoint } from "../../base/first-items.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { decodeSequence, encodeSortable, mayEndWithNumber, terminator } from "../rows/sortable.ts";
 import { contentOfRow } from "./row-cursors.ts";
-import { clipBounds, partitionPoint, type ScanRange, type SpanBounds } from "./row-spans.ts";
+import { clipBounds, type ScanRange, type SpanBounds } from "./row-spans.ts";
 import type { SelectedRow } from "./scanned-row.ts";
 
 export interface RowVisitor {
@@ -80,9 +80,7 @@ function mergeEquals(siblings: SelectedRow[]): SelectedRow[][] {
     const { group, encodedValue } = row;
     const count = counts.get(group + encodedValue) ?? 0;
     counts.set(group + encodedValue, count + 1);
-    const equals = merged.get(`${count} ${encodedValue}`) ?? [];
-    equals.push(row);
-    merged.set(`${count} ${encodedValue}`, equals);
+    merged.getOrInsert(`${count} ${encodedValue}`, []).push(row);
   }
   return [...merged.values()];
 }

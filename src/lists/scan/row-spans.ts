@@ -2,6 +2,7 @@
 import type { RowSource } from "../../turn/current/turn-keys.ts";
 import { isOnePosition, positionOfRow } from "../rows/row-format.ts";
 import { ScannedRow } from "./scanned-row.ts";
+import { partitionPoint } from "../../base/first-items.ts";
 
 /** Both bounds begin with the group. */
 export interface SpanBounds {
@@ -54,16 +55,4 @@ export function clipBounds(span: SpanBounds, bounds: SpanBounds): SpanBounds {
   const from = bounds.from > span.from ? bounds.from : span.from;
   const below = bounds.below < span.below ? bounds.below : span.below;
   return { from, below };
-}
-
-/** A binary search for the index of the first item for which `isBefore` is false. */
-export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isBefore(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

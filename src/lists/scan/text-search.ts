@@ -36,12 +36,11 @@ export class TextSearch {
 
   requireWords(wordsLength: number): void {
     if (wordsLength > 0) return;
+    const remedy = "Let the list's function return `text` beside `row`, for every row. It may be null.";
     throw new MaceKenError(
       "MK_USAGE",
       `the list ${this.#list} cannot be searched, because a row has no field \`text\``,
-      {
-        remedy: "Let the list's function return `text` beside `row`, for every row. It may be null.",
-      },
+      { remedy },
     );
   }
 }

@@ -324,25 +324,18 @@ function describeRequest(
   { calls }: NodeState,
   isHeld: boolean,
 ): DeadInput {
+  const common = { sender: { ...sender }, args };
   const described = {
     kind: "request",
     service,
     method,
     args,
-    sender: { ...sender },
+    sender: common.sender,
     ...(unread && { unread }),
   } as const;
   if (isHeld) return { ...described, origin };
   if (isFinalCall(origin))
-    return {
-      kind: "call",
-      what: `${service}.${method}`,
-      sender: described.sender,
-      args,
-      waited: undefined,
-      told: true,
-      isFinal: true,
-    };
+    return { kind: "call", what: `${service}.${method}`, ...common, waited: undefined, told: true, isFinal: true };
   const hasCaller = origin.kind === "external" || (origin.kind === "node" ? origin.call !== 0 : calls.has(origin.call));
   return hasCaller ? { ...described, told: true } : described;
 }

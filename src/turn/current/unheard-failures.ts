@@ -6,7 +6,7 @@ import { formatHandler, splitHandler } from "../../base/service-key.ts";
 import type { TurnOutputs } from "../contract/turn-outputs.ts";
 
 export function noteUnheard(outputs: TurnOutputs, handler: string, error: Error): void {
-  outputs.note({
+  outputs.addNote({
     level: "warn",
     message: `${formatHandler(handler)} failed, and no caller waits for the answer: ${error.message}`,
     fields: undefined,

@@ -72,12 +72,10 @@ export class HistoryRules {
   }
 
   #ownerOf(key: string): OwnerRules {
-    if (key !== this.#last.key)
-      this.#last = {
-        key,
-        rules: this.#owners.get(ownerInOutline(this.kinds.kindOf(key) ?? key)) ?? this.#unknownOwner,
-      };
-    return this.#last.rules;
+    if (key === this.#last.key) return this.#last.rules;
+    const rules = this.#owners.get(ownerInOutline(this.kinds.kindOf(key) ?? key)) ?? this.#unknownOwner;
+    this.#last = { key, rules };
+    return rules;
   }
 }
 

@@ -178,11 +178,8 @@ export class BoundedCopy {
   /** A Map with other keys than texts becomes a list of pairs. */
   #copyMembers({ names, values }: Members, path: string): unknown {
     if (names === undefined) return this.#copyList(values, path);
-    if (!names.every((name) => typeof name === "string"))
-      return this.#copyList(
-        names.map((name, at) => [name, values[at]]),
-        path,
-      );
+    const pairs = (): unknown[] => names.map((name, at) => [name, values[at]]);
+    if (!names.every((name) => typeof name === "string")) return this.#copyList(pairs(), path);
     const copy: Record<string, unknown> = names.includes("__proto__") ? Object.create(null) : {};
     for (let at = 0; at < names.length && this.#take(jsonBytesOf(names[at]!) + 2); at++)
       if (values[at] !== undefined) copy[names[at]!] = this.#copyMember(names[at]!, values[at], path);

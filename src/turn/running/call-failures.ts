@@ -143,11 +143,11 @@ export class CallFailures {
     const isCancelled = isCancellation(error);
     if (!isCancelled && !(error instanceof Rejection)) this.first ??= error;
     const fields = error instanceof Error && !isCancelled ? { stack: stackWithWaits(error) } : undefined;
-    this.#turn.outputs.note({
-      level: isCancelled ? "warn" : "error",
-      message: `${what} failed: ${error instanceof MaceKenError ? String(error) : nameAndMessageOf(error)}`,
+    this.#turn.outputs.note(
+      isCancelled ? "warn" : "error",
+      `${what} failed: ${error instanceof MaceKenError ? String(error) : nameAndMessageOf(error)}`,
       fields,
-    });
+    );
   }
 }
 

@@ -35,15 +35,10 @@ function continuationName(service: object, method: unknown, where: string): stri
     !name.startsWith("bound ") &&
     !Object.hasOwn(method, "prototype") &&
     isMethodText(method as Handler, name);
-  throw looksLikeMethod
-    ? new MaceKenError(
-        "MK_CONTINUATION_FOREIGN",
-        `${where} was given ${name}, which is not a method of ${classOfService(service).name}`,
-      )
-    : new MaceKenError(
-        "MK_CONTINUATION_ANONYMOUS",
-        `${where} was given ${name === "" ? "an anonymous function" : `the function ${name}`}`,
-      );
+  const foreign = `${where} was given ${name}, which is not a method of ${classOfService(service).name}`;
+  if (looksLikeMethod) throw new MaceKenError("MK_CONTINUATION_FOREIGN", foreign);
+  const given = name === "" ? "an anonymous function" : `the function ${name}`;
+  throw new MaceKenError("MK_CONTINUATION_ANONYMOUS", `${where} was given ${given}`);
 }
 
 function isMethodText(method: Handler, name: string): boolean {

@@ -165,9 +165,7 @@ class CycleSearch {
 
   /** It scans the table, but only once a cycle is found. */
   deferredOf({ call }: ReplyState): [id: number, request: RequestMessage] | undefined {
-    for (const [id, request] of this.#state.deferred)
-      if (request.origin.kind === "local" && request.origin.call === call) return [id, request];
-    return undefined;
+    return this.#state.deferred.entries().find(([, { origin }]) => origin.kind === "local" && origin.call === call);
   }
 
   /**

@@ -60,11 +60,9 @@ export class DeferredRequests {
   add(id: number, state: NodeState): void {
     const request = state.deferred.get(id)!;
     const method = handlerName(request.service, request.method);
-    let ids = this.#byMethod.get(method) ?? this.#lockedOut.get(request.service)?.get(method);
-    if (ids === undefined) {
-      ids = new Queue();
-      this.#byMethod.set(method, ids);
-    }
+    const ids =
+      this.#lockedOut.get(request.service)?.get(method) ??
+      this.#byMethod.getOrInsertComputed(method, () => new Queue());
     // A request may be deferred again under its old number, when its key was made anew and the guard still does not
     // hold. It is then the oldest, and stays in front.
     const later = id < (ids.peek() ?? 0) ? [...ids] : [];

@@ -37,14 +37,9 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
   requireReadable(request);
   const args = entry.args === undefined ? checkTypes(type, request) : validate(entry.args, request);
   if (entry.guard !== undefined && !holds(heap, entry.guard, service!, request)) {
-    switch (entry.otherwise ?? "reject") {
-      case "drop":
-        return { kind: "drop" };
-      case "defer":
-        return { kind: "defer", service: service! };
-      default:
-        throw guarded(request);
-    }
+    if (entry.otherwise === "drop") return { kind: "drop" };
+    if (entry.otherwise === "defer") return { kind: "defer", service: service! };
+    throw guarded(request);
   }
   if (type.exclusive !== undefined && isLockedOut(state, type, request.service, request.method))
     return { kind: "defer", service: service!, isLocked: true };
@@ -58,10 +53,8 @@ export function requireReadable(request: RequestMessage): void {
 }
 
 export function guarded({ service, method }: Addressed): MaceKenError {
-  return new MaceKenError(
-    "MK_GUARDED",
-    `${formatName(service)}.${method} is not accepted in the service's current state`,
-  );
+  const message = `${formatName(service)}.${method} is not accepted in the service's current state`;
+  return new MaceKenError("MK_GUARDED", message);
 }
 
 /** Whether the error says that there is no such message. */

@@ -126,10 +126,6 @@ const results = new Map<string, unknown>();
 const maxResults = 4_096;
 
 function cached<T>(question: readonly unknown[], compute: () => T): T {
-  const key = JSON.stringify(question);
-  if (results.has(key)) return results.get(key) as T;
-  const result = compute();
   if (results.size >= maxResults) results.clear();
-  results.set(key, result);
-  return result;
+  return results.getOrInsertComputed(JSON.stringify(question), compute) as T;
 }

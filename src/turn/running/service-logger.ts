@@ -51,7 +51,7 @@ function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {
   return (message, fields) => {
     const turn = currentTurn() as NotingTurn | undefined;
     const service = turn?.knownName(logger.service);
-    turn?.outputs.note({
+    turn?.outputs.addNote({
       level,
       ...(service === undefined ? {} : { service }),
       message: messageText(message),

@@ -9,6 +9,7 @@ import { TimedPromise } from "../state/timed-promises.ts";
 import { callOfInput, type TurnInput } from "../contract/turn-input.ts";
 import { noteDelete } from "../../heap/changes/hash-tables.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
+import { partitionPoint } from "../../base/first-items.ts";
 
 export class WaitingReplies {
   readonly #stateNow: () => NodeState;
@@ -37,7 +38,7 @@ export class WaitingReplies {
     this.#open.set(reply.call, reply);
     const { calls, after } = this.#sorted.get(reply.node) ?? {};
     if (calls === undefined || reply.call <= after!) return;
-    const at = countAbove(calls, reply.call);
+    const at = partitionPoint(calls, (call) => call > reply.call);
     if (calls[at] !== reply.call) calls.splice(at, 0, reply.call);
   }
 
@@ -95,7 +96,7 @@ export class WaitingReplies {
     }
     const { calls } = sorted;
     sorted.after = after;
-    calls.length = countAbove(calls, after);
+    calls.length = partitionPoint(calls, (call) => call > after);
     const found: ReplyState[] = [];
     for (let at = calls.length - 1; at >= 0 && found.length < max; at--) {
       const reply = this.#open.get(calls[at]!);
@@ -125,16 +126,4 @@ export class WaitingReplies {
     const service = input.kind === "timer" ? this.#stateNow().timers.get(input.id)?.service : undefined;
     return service instanceof TimedPromise ? service : this.to(this.callSettledBy(input))?.promise;
   }
-}
-
-/** A binary search in numbers that descend. */
-function countAbove(numbers: readonly number[], limit: number): number {
-  let low = 0;
-  let high = numbers.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (numbers[middle]! > limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

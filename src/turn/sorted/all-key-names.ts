@@ -6,6 +6,7 @@ import { mergeSorted } from "../state/sorted-texts.ts";
 import { sleeperTag, type Sleeper } from "./sleeper-format.ts";
 import type { OnDamage } from "./sorted-store.ts";
 import type { Sleepers } from "./sleepers.ts";
+import { takeFirst } from "../../base/first-items.ts";
 
 /**
  * The name spaces in which the sleeping keys of a kind are stored: the kind's first name, and "" for names without a path. A key
@@ -53,11 +54,6 @@ export class AllKeyNames {
 
   /** The first of those names. */
   page(kind: KindDefinition, limit: number, prefix = "", after = ""): string[] {
-    const found: string[] = [];
-    for (const name of this.withPrefix(kind, prefix, after)) {
-      found.push(name);
-      if (found.length >= limit) break;
-    }
-    return found;
+    return takeFirst(this.withPrefix(kind, prefix, after), limit);
   }
 }

@@ -8,6 +8,7 @@ import type { IdempotencyPeriod, IdempotencyState } from "../state/key-tables.ts
 import type { NodeState } from "../state/node-state.ts";
 import { decodeEntry, type IdempotencyEntry, keyInRequestEntry } from "./idempotency-format.ts";
 import { sleeperTag } from "./sleeper-format.ts";
+import { partitionPoint } from "../../base/first-items.ts";
 
 const minPeriodMs = 60_000;
 /** Periods get longer where keys are kept for long, so that there are about this many. */
@@ -75,14 +76,7 @@ function countKey(counts: IdempotencyState, { at, longBytes, position }: Idempot
 
 /** The first period that does not end before this time. New periods end later, so an entry's period stays the same. */
 function periodOf({ periods }: IdempotencyState, at: number): IdempotencyPeriod | undefined {
-  let low = 0;
-  let high = periods.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (periods[middle]!.lastAt < at) low = middle + 1;
-    else high = middle;
-  }
-  return periods[low];
+  return periods[partitionPoint(periods, ({ lastAt }) => lastAt < at)];
 }
 
 function addPeriod(counts: IdempotencyState, at: number): IdempotencyPeriod {

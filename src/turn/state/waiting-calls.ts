@@ -34,8 +34,7 @@ export function* waitingCalls(state: CallTables, events = awaitedEvents(state as
 
 /** The call whose promise has this ID. */
 export function findWaitingCall(state: NodeState, id: number): WaitingCall | undefined {
-  for (const found of waitingCalls(state)) if (idOf(found.promise) === id) return found;
-  return undefined;
+  return Iterator.from(waitingCalls(state)).find(({ promise }) => idOf(promise) === id);
 }
 
 /** All suspended calls, for a caller that searches in slices: undefined after each step that has found none. */

@@ -87,5 +87,5 @@ export function lostByRestore({ ports }: ActiveTurn, what: string): MaceKenError
 function noteDamage({ outputs }: ActiveTurn, peer: string, error: MaceKenError): void {
   const message = `calls of sleeping keys to ${peer} may wait for ever, although it will not answer: ${error}`;
   const remedy = "Repair the file, find the calls with `maceken calls ls DIR`, and cancel them.";
-  outputs.note({ level: "error", message, fields: { remedy } });
+  outputs.note("error", message, { remedy });
 }

@@ -118,9 +118,5 @@ export function giveUp(turn: ActiveTurn, { promise, outcome, mismatch }: HeldCal
 }
 
 function noteGivenUp({ outputs }: ActiveTurn, what: string, { message }: Error): void {
-  outputs.note({
-    level: "warn",
-    message: `${what} is not sent again, because its caller has stopped waiting: ${message}`,
-    fields: undefined,
-  });
+  outputs.note("warn", `${what} is not sent again, because its caller has stopped waiting: ${message}`);
 }

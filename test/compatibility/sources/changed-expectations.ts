@@ -65,6 +65,11 @@ export const removedSubjects: readonly {
     at: { "0.9.0": inFile("cli/archive", 53) },
   },
   {
+    step: "none",
+    why: "each file of an archive or a backup had data, so that its damage had to be reported. Now there is also a `.gitignore`",
+    cut: { "0.9.0": ["test/archive/drawn-damage.test.ts"] },
+  },
+  {
     step: "9. schedules",
     why: "`every` in `restarted()` added a timer at each start",
     at: { "0.9.0": inFile("examples/mistakes", "till/second-timer.ts: one report a day") },

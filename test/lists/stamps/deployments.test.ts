@@ -53,7 +53,7 @@ function minified(code: string): string {
 }
 
 function unstamped(code: string): string {
-  return code.replace(/,\{"group":.*?"shortWords":\[.*?\]\}/, "");
+  return code.replace(/,\{"group":.*?"isSelfContained":\w+\}/, "");
 }
 
 class Shop extends KernelOnFiles {
@@ -238,18 +238,19 @@ test("a function from another module has a stamp", () => {
   assert.equal(shop.rows, "n1!,n2!");
 });
 
-test("a minified function is recognised, also without a stored stamp and under other names", () => {
+test("a minified function without a stored stamp is rebuilt once, and recognised from then on", () => {
   const withOtherLetters = (code: string): string => minified(`${unstamped(code)}; exports.x = "${"qz".repeat(999)}"`);
   const shop = new Shop(true, appWith([], withOtherLetters));
   const { source, stamp } = shop.kernel.state.lists!.get("orders.byDay")!;
   assert.equal(stamp, '{"searchVersion":2}');
-  assert.equal(shop.deploy([], minified), "nothing");
+  assert.equal(shop.deploy([], minified), "group");
+  assert.equal(shop.rows, "n1,n2");
   assert.notEqual(shop.kernel.state.lists!.get("orders.byDay")!.source, source);
   assert.equal(shop.deploy([]), "nothing");
   assert.equal(shop.deploy([renamedVariable], minified), "nothing");
 });
 
-test("the search for former names changes nothing that the author has written", () => {
+test("without a stored stamp, an edit of a single letter rebuilds the list", () => {
   for (const text of ["order.@", "'- @'", "{ @: 1 }", "typeof @"]) {
     const edit = (word: string): Edit => ["order.name", `order.cents && ${text.replace("@", word)}`];
     assert.equal(new Shop(false, appWith([edit("a")], unstamped)).deploy([edit("b")]), "group", text);
