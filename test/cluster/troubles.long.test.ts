@@ -25,6 +25,9 @@ const blocker = `setInterval(() => {
   while (require("node:fs").existsSync("blocked")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
 }, 50).unref();`;
 
+/** A busy machine can make any turn slow. */
+const warning = /^warn (?!\S+ ran for ).*/gm;
+
 /** Parts 0 and 1 run in the process `near`, and parts 2 and 3 in `far`. */
 class Site extends Carts {
   where: object = { data: "data" };
@@ -97,9 +100,9 @@ class Site extends Carts {
   async assertMissing(cause: string, words: string, evidence: RegExp): Promise<void> {
     for (const part of [2, 3])
       await this.near.until(new RegExp(`^warn part ${part} of carts .* REMEDY`, "m"), "stderr");
-    const warnings = this.near.stderr.match(/^warn .*/gm)!;
+    const warnings = this.near.stderr.match(warning)!;
     assert.equal(warnings.length, 2, this.near.stderr);
-    for (const warning of warnings) assert.match(warning, new RegExp(`carts ${words}: .*${evidence.source}`));
+    for (const each of warnings) assert.match(each, new RegExp(`carts ${words}: .*${evidence.source}`));
     const series = new RegExp(`^maceken_parts_missing\\{part="[01]",name="carts",cause="${cause}"\\} 2$`, "gm");
     await until("the metrics show it", async () => (await this.metrics(0)).match(series)?.length === 2);
 
@@ -127,7 +130,7 @@ class Site extends Carts {
   async assertBack(): Promise<void> {
     for (const part of [2, 3])
       await this.near.until(new RegExp(`^info part ${part} of carts answers again`, "m"), "stderr");
-    assert.equal(this.near.stderr.match(/^warn .*/gm)!.length, 2, this.near.stderr);
+    assert.equal(this.near.stderr.match(warning)!.length, 2, this.near.stderr);
     await this.settle();
   }
 }
