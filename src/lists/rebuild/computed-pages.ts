@@ -15,7 +15,6 @@ import { afterAll } from "../../turn/state/sorted-texts.ts";
 import type { FreshKey, FreshRows } from "./fresh-rows.ts";
 import { groupsOfMove, isExpected } from "./moved-rows.ts";
 import type { WantedGroups } from "./wanted-groups.ts";
-import { countRows } from "../list-pages.ts";
 
 /** The keys of a group that is sorted for a reader, and the rows that one turn sorts in all. */
 export const maxSorted = { keys: 1_000, rows: 50_000 } as const;
@@ -89,7 +88,7 @@ export class ComputedPage {
 
   /** The rows of a group with their keys. Undefined if there are too many. */
   #readGroup(sources: readonly RowSource[], group: string): Map<string, KeyOfRow> | undefined {
-    const count = countRows(sources, group);
+    const count = sources.reduce((sum, source) => sum + source.count(group), 0);
     this.#fresh.sortedRows += count;
     if (this.#fresh.sortedRows > maxSorted.rows) return undefined;
     const rows = new Map<string, KeyOfRow>();
