@@ -67,7 +67,13 @@ export async function GET(): Promise<Response> {
   project.edit("lib/shop.ts", "  item,", "  item: `green ${item}`,");
   project.edit("lib/shop.ts", "name an item", "which item?");
   await project.until("the new code runs", async () => /which/.test(await (await call("place", [""], "ann")).text()));
-  assert.equal(await (await call("place", ["cake"], "ann")).json(), 2);
+  // Each of the two edits may start the node again, and one that is stopping refuses the order.
+  let placed!: Response;
+  await project.until("the order is taken", async () => {
+    placed = await call("place", ["cake"], "ann");
+    return placed.status !== 503;
+  });
+  assert.equal(await placed.json(), 2);
   await shows(/1: tea, placed[^]*2: green cake, shipped/);
   await project.kill();
 
