@@ -37,6 +37,11 @@ export function verdictOn(frame: Uint8Array, channel: Channel | undefined): Verd
     case 69:
       reader.uint();
       return reader.failed ? "close" : "keep";
+    case 72:
+      reader.uint();
+      reader.string();
+      reader.string();
+      return reader.failed ? "close" : "keep";
     default:
       // Additions of later versions are skipped.
       return type < 64 ? "close" : "keep";
