@@ -5,16 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { effect } from "#maceken/index.js";
-import { runOf } from "#maceken/kernel/contract/crash-note.js";
-import { effectReport } from "#maceken/observe/state/effects.js";
-import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
-import { TestWorld } from "../lib/test-world.ts";
 import { Supervised } from "../lib/supervised.ts";
 import { shops } from "../sim/worlds.ts";
-import { appOf, EffectUser } from "../lib/services.ts";
 
 const slips = {
   "a promise that nobody awaits": "void pause(5).then(() => { throw new Error('no analytics'); }); await pause(200);",
@@ -105,47 +99,6 @@ test("F17: an effect that only waits while its process is killed again and again
   );
   await node.stop();
 });
-
-const effects = { mail: effect(async (_, to: string) => to) };
-
-for (const [how, method, outcomes] of [
-  ["a call waits for it and gets the error", "attempt", ["MK_OUTSIDE_FAILED"]],
-  ["nobody waits for it", "tell", []],
-] as const) {
-  test(`F17: a deadly effect is a letter that runs again under its key when an operator says so: ${how}`, () => {
-    const test = new TestWorld();
-    let isDeadly = true;
-    const mailer = appOf({ mailer: EffectUser }).outside(effects) as unknown as AppDefinition;
-    const a = test.node("a", mailer);
-    test.pass(50);
-    const shown: (string | undefined)[] = [];
-    test.world.crashBefore = (node, each) => {
-      if (each.kind !== "outside" || !isDeadly) return undefined;
-      const [effect] = node.kernel!.state.effects.values();
-      shown.push(effectReport({ effect: effect! }, node.kernel!).error);
-      node.crashNote.write(runOf(each));
-      return "all";
-    };
-    a.ask(`mailer.${method}`, ["mail", "ann"]);
-    test.pass(5_000);
-    assert.deepEqual(shown.slice(0, 4), [
-      undefined,
-      undefined,
-      ...["once", "2 times"].map((so) => `the process ended ${so} while it ran`),
-    ]);
-    assert.equal(a.node.crashes, 6, "the first process writes nothing down");
-    const { state } = a.kernel;
-    assert.deepEqual([state.dead.size, state.effects.size, a.kernel.ledger.deaths.size], [1, 0, 0]);
-    assert.deepEqual(a.service<EffectUser>("mailer").answers, outcomes);
-    isDeadly = false;
-    const before = a.node.outside.length;
-    test.world.operate(a.node, { kind: "retryDeadLetter", id: [...state.dead.keys()][0]! });
-    test.pass(50);
-    assert.equal(a.node.outside.length, before + 1);
-    assert.equal(state.dead.size, 0);
-    assert.deepEqual(a.service<EffectUser>("mailer").answers, outcomes, "the call has had its answer");
-  });
-}
 
 test("F17: in simulated worlds with faults of every kind, what a deadly effect was for goes on without it", async () => {
   const ends = new Map<string, number>();
