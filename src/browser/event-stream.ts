@@ -1,5 +1,5 @@
 /**
- * Reads the server-sent events of one request for a page's live queries (node/live/live-events.ts), and limits how many
+ * Reads the server-sent events of one request for a page's live queries (node/live/listener.ts), and limits how many
  * windows keep such a request open.
  */
 import { page } from "./page.ts";

@@ -9,13 +9,14 @@ import { listenAsParent, notedParent } from "../log/disk/parent-file-node.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { DirectoryParent } from "./directory/directory-parent.ts";
-import type { Placing } from "./machines/machines.ts";
+import type { OwnMachine } from "./machines/machines.ts";
 import type { Launch, RunOptions } from "./parts/launch.ts";
 import { tryApp } from "./parts/part-child.ts";
 import type { ReadyPart } from "./parts/part-messages.ts";
 import { PartProcesses, type PartsHost } from "./parts/part-processes.ts";
 import type { PartFailure } from "./parts/part-slot.ts";
 import { SharedPorts } from "./parts/shared-ports.ts";
+import { refusedAddressNote } from "../transport/listen.ts";
 
 export interface ReadyParent extends Omit<ReadyPart, "key" | "effectGraceMs"> {
   /** The node's key; null if part 0 is on another machine. */
@@ -39,12 +40,7 @@ export interface ParentOptions extends Pick<PartsHost, "count" | "blames" | "onN
 const optionOfPort = { services: "http", operators: "admin" } as const;
 const httpPorts = ["services", "operators"] as const;
 
-/** Resolves with the exit code when all children have ended. Errors: those of a start of any part. */
-export function runParent(options: ParentOptions): Promise<number> {
-  return new Parent(options).run();
-}
-
-class Parent {
+export class Parent {
   readonly #options: ParentOptions;
   readonly #runOptions: RunOptions;
   readonly #ports: SharedPorts;
@@ -61,7 +57,7 @@ class Parent {
   /** The name by which the data directory refers to this process. */
   #name: string | undefined;
   #directory: DirectoryParent | undefined;
-  #placed: Promise<Placing> | undefined;
+  #placed: Promise<OwnMachine> | undefined;
 
   constructor(options: ParentOptions) {
     this.#options = options;
@@ -75,6 +71,7 @@ class Parent {
     });
   }
 
+  /** Resolves with the exit code when all children have ended. Errors: those of a start of any part. */
   async run(): Promise<number> {
     const { stopping, onNote } = this.#options;
     const { log } = this.#runOptions;
@@ -212,12 +209,7 @@ class Parent {
         inherited.push(port);
         continue;
       }
-      for (const { code, message } of await this.#ports.listen(port, at))
-        this.#options.onNote({
-          level: "warn",
-          code,
-          message: `${message}: whoever chooses this address of the name does not reach this node`,
-        });
+      for (const error of await this.#ports.listen(port, at)) this.#options.onNote(refusedAddressNote(error));
     }
     return inherited;
   }

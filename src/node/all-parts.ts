@@ -25,9 +25,8 @@ export async function startAllParts<S>(
     });
   const first = await start({ ...options, part: `0/${count}` }, earlier);
   const others: MaceNode<S>[] = [];
-  const stopOthers = (): Promise<unknown> => Promise.all(others.splice(0).map((each) => each.stop()));
   // The other parts stop last, so that requests which part 0 has forwarded still get their answers.
-  nodeInternals(first).closeLast(stopOthers);
+  nodeInternals(first).opened.defer(async () => void (await Promise.all(others.map((each) => each.stop()))));
   try {
     for (let index = 1; index < count; index++)
       others.push(await start({ ...options, part: `${index}/${count}`, http: undefined, admin: undefined }, []));

@@ -145,7 +145,7 @@ export class KeptNode<S> {
     );
     this.#node = node;
     this.#runsWith = options;
-    this.#handle ??= this.#makeHandle();
+    this.#handle = Object.assign(this.#handle ?? this.#makeHandle(), identityOf(node));
     standFor(this.#handle, node);
   }
 
@@ -199,18 +199,7 @@ export class KeptNode<S> {
     const current = (): MaceNode<S> => this.#node!;
     return {
       ...this.calls,
-      get name() {
-        return current().name;
-      },
-      get part() {
-        return current().part;
-      },
-      get key() {
-        return current().key;
-      },
-      get address() {
-        return current().address;
-      },
+      ...identityOf(current()),
       get turn() {
         return current().turn;
       },
@@ -270,6 +259,16 @@ export class KeptNode<S> {
   get isStopped(): boolean {
     return this.#isStopped;
   }
+}
+
+/** The fields of a node that stay the same until it starts again. */
+function identityOf<S>({
+  name,
+  part,
+  key,
+  address,
+}: MaceNode<S>): Pick<MaceNode<S>, "name" | "part" | "key" | "address"> {
+  return { name, part, key, address };
 }
 
 /** Replaces port 0 by the port of the previous start, so that clients can go on using it. */

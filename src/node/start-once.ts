@@ -10,9 +10,8 @@ import { checkedOptions } from "./running/checked-options.ts";
 import { refuseUnusedServer } from "./running/hosting.ts";
 import { withoutLineEnds } from "./running/line-ends.ts";
 import type { GivenNodeOptions } from "./running/node-options.ts";
-import { CleanupStack } from "./running/cleanup-stack.ts";
-import { loadRetired } from "./running/retired-modules.ts";
 import type { RunningNode } from "./running/running-node.ts";
+import { loadRetired } from "./running/retired-modules.ts";
 
 /** Errors: MK_APP_INVALID. */
 export function appOf(options: { readonly app: unknown }): AppDefinition {
@@ -28,15 +27,15 @@ export async function startOnce<S>(
 ): Promise<MaceNode<S>> {
   if (options.parts !== undefined) return (await import("./all-parts.ts")).startAllParts(options, earlier, startOnce);
   const app = appOf(options);
-  const opened = new CleanupStack();
-  opened.closeWith(useInstancesOf(app.servicesAt));
+  const opened = new AsyncDisposableStack();
+  opened.defer(useInstancesOf(app.servicesAt));
   try {
     await enterEmptyContext(() => loadRetired(app));
     const checked = checkedOptions(withoutLineEnds(options), app);
     if (checked.http.services !== undefined && checked.host === undefined) refuseUnusedServer(options.server);
     return await enterEmptyContext(() => start(checked, opened, earlier));
   } catch (error) {
-    await enterEmptyContext(() => opened.close());
+    await enterEmptyContext(() => opened.disposeAsync());
     if (error instanceof StartAgain) return startOnce({ ...options, ...error.options }, earlier);
     const isRefused = error instanceof MaceKenError && error.code === "MK_ARCHIVE_OTHER_NODE";
     // The restore that the error asks for needs an empty directory.

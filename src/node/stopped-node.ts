@@ -21,6 +21,7 @@ import { writeAsOwner } from "./operators/directory-owner.ts";
 import { randomUint32, newIncarnation } from "./process/random-name.ts";
 import { lockWorkingDirectory } from "./running/storage.ts";
 import { RenewableLock } from "./process/renewable-lock.ts";
+import type { KernelView } from "../kernel/kernel-view.ts";
 
 /** Where the log is: in a data directory, or in a database under the node's name. */
 export type LogLocation = { readonly directory: string } | { readonly url: string; readonly node: string };
@@ -47,9 +48,8 @@ export class StoppedNode {
   readonly #sorted: SortedFiles;
   /** Answers commands like a running node (control-commands.ts). Nothing is durable before `commit`. */
   readonly answer: (request: unknown) => Promise<unknown>;
-  #durable: (turn: number) => void = () => {};
-  #failed: (error: MaceKenError) => void = () => {};
-  readonly #executed: () => number;
+  readonly #view: KernelView;
+  readonly #written = Promise.withResolvers<void>();
   /** A purge has replaced the log by a snapshot with all operations so far. */
   #isPurged = false;
 
@@ -73,7 +73,7 @@ export class StoppedNode {
     const log = findLog(
       disk,
       { path: directory, name: manifest.name, salt: randomUint32 },
-      { onDurable: (turn) => this.#durable(turn), onFailed: (error) => this.#failed(error) },
+      { onDurable: (turn) => turn === this.#view.executed && this.#written.resolve(), onFailed: this.#written.reject },
     );
     this.#log = log;
     if (log.empty) throw neverStarted(directory);
@@ -85,7 +85,7 @@ export class StoppedNode {
     log.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
     const stopped = new StoppedKernel(kernel, loader);
     this.#kernel = stopped;
-    this.#executed = () => kernel.view.executed;
+    this.#view = kernel.view;
     this.answer = controlHandler({
       kernel: kernel.view,
       async operate(operation) {
@@ -108,17 +108,12 @@ export class StoppedNode {
   async commit(): Promise<void> {
     const { records } = this.#kernel;
     if (records.length === 0 || this.#isPurged) return;
-    const turn = this.#executed();
     let log: TurnLog | undefined;
-    const written = new Promise<void>((resolve, reject) => {
-      this.#durable = (upTo) => upTo === turn && resolve();
-      this.#failed = reject;
-      log = this.#log.begin();
-      log.append(records, turn);
-      log.flush();
-    });
     try {
-      await Promise.race([written, ...(this.#location.fails === undefined ? [] : [this.#location.fails()])]);
+      log = this.#log.begin();
+      log.append(records, this.#view.executed);
+      log.flush();
+      await Promise.race([this.#written.promise, this.#location.fails?.() ?? this.#written.promise]);
     } finally {
       await this.#location.settle?.();
       await new Promise<void>((done) => (log === undefined ? done() : log.close(done)));

@@ -78,3 +78,12 @@ function listenError(error: Error & { readonly code?: string | undefined }, { ho
     ? new MaceKenError("MK_ADDRESS_IN_USE", `${where} is in use`, more)
     : new MaceKenError("MK_LISTEN_FAILED", `cannot listen on ${where}: ${error.message}`, more);
 }
+
+/** The warning for an error in `refused`: the node listens at some addresses of a name, but not at this one. */
+export function refusedAddressNote({ code, message }: MaceKenError): { level: "warn"; code: string; message: string } {
+  return {
+    level: "warn",
+    code,
+    message: `${message}: whoever chooses this address of the name does not reach this node`,
+  };
+}

@@ -7,9 +7,8 @@ import { test, type TestContext } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
 import { HttpEdge } from "#maceken/node/http/http-edge.js";
 import type { HttpLimits } from "#maceken/node/http/http-limits.js";
-import { LiveRequests } from "#maceken/node/live/live-requests.js";
 import { FetchExchange } from "#maceken/node/server/fetch-exchange.js";
-import { startHttpServer } from "#maceken/node/server/http-server.js";
+import { startHttpServer } from "../lib/http-server.ts";
 import type { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { connect } from "node:net";
 import { until } from "../lib/until.ts";
@@ -60,7 +59,6 @@ async function smallEdge(t: TestContext, limits: Partial<HttpLimits>) {
       executed: () => node.turn,
       watch() {},
     },
-    loadLive: async (given) => new LiveRequests(given),
   });
   const server = await startHttpServer(edge, { host: "127.0.0.1", port: 0, limits: edge.limits, memory: edge.memory });
   t.after(() => (edge.endListeners(), server.close(0)));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { effect, type EffectContext } from "#maceken/index.js";
-import { longBackoffNotes } from "#maceken/node/effects/effect-notes.js";
+import { effectWarnings } from "#maceken/node/effects/effect-notes.js";
 import { runnerOf } from "./runner.ts";
 
 test("keys take turns, and each has its own limit", async () => {
@@ -90,7 +90,7 @@ test("a `retryAfterMs` beyond the program's own maximum is obeyed, and causes on
   };
   const notes: string[] = [];
   const { runner, advance } = runnerOf(effects, {
-    longBackoff: longBackoffNotes(({ message }) => notes.push(message)),
+    longBackoff: effectWarnings(({ message }) => notes.push(message)).longBackoff!,
   });
   for (const name of Object.keys(effects)) runner.run({ key: name, name, args: [] });
   await advance(60_000);

@@ -5,7 +5,7 @@ import { effect, type EffectContext, Throttled } from "#maceken/index.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { DueHeap } from "#maceken/base/collections/due-heap.js";
 import { shareOfRate } from "#maceken/kernel/rates/rate-shares.js";
-import { pitfallNotes } from "#maceken/node/effects/effect-notes.js";
+import { effectWarnings } from "#maceken/node/effects/effect-notes.js";
 import type { NodePart } from "#maceken/base/part.js";
 import { Random } from "../lib/random.ts";
 import { runnerOf } from "./runner.ts";
@@ -22,7 +22,7 @@ function queueOf(options: object, work: (org: string, context: EffectContext) =>
   }, options);
   const made: ReturnType<typeof runnerOf> = runnerOf(
     { job },
-    { pitfall: pitfallNotes(({ message }) => made.notes.push(message)), ...(part && { part }) },
+    { pitfall: effectWarnings(({ message }) => made.notes.push(message)).pitfall!, ...(part && { part }) },
   );
   let count = 0;
   const ask = (orgs: string, callers?: string): void => {

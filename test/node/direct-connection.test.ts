@@ -54,7 +54,7 @@ describe("A direct connection between two processes of a node", () => {
     const owner = await connectDirectly(ours, by, at);
     owner!.write('{"say":"read","http":{},"takenOver":[7],"wantsReports":true}\n');
     while (!line.isOpen) await line.pause(5);
-    assert.deepEqual([line.takenOver, notes], [[7], []]);
+    assert.deepEqual([line.old!.takenOver, notes], [[7], []]);
     owner!.write('{"say":"busy","why":"requests still wait"}\n');
     while (line.isOpen) await line.pause(5);
     assert.match(notes.join("\n"), /asked again.*requests still wait$/);

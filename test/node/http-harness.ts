@@ -6,7 +6,8 @@ import { after } from "node:test";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { AdminPages, type AdminOptions } from "#maceken/node/http/http-admin.js";
 import { HttpEdge, type EdgeOptions, type SubmittedRequest } from "#maceken/node/http/http-edge.js";
-import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
+import type { HttpServer } from "#maceken/node/server/http-server.js";
+import { startHttpServer } from "../lib/http-server.ts";
 
 export interface Edge {
   readonly server: HttpServer;

@@ -10,7 +10,7 @@ import { Rejection, type Outcome } from "#maceken/base/rejection.js";
 import { ref } from "#maceken/index.js";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
-import { startHttpServer } from "#maceken/node/server/http-server.js";
+import { startHttpServer } from "../lib/http-server.ts";
 import {
   decodeOutcome,
   encodeArgumentValues,

@@ -190,7 +190,8 @@ describe("A node that another process takes over", { skip: process.platform === 
 
   it("refuses the eleventh hand-over within a minute", () => {
     const now = Date.now();
-    const handed = (takenOver: number[]) => ({ isFollowable: true, takenOver }) as never;
+    const handed = (takenOver: number[]) =>
+      ({ kernel: { view: { options: { durable: true } } }, storage: {}, takenOver }) as never;
     assert.throws(() => beginHandOver(handed(new Array<number>(10).fill(now))), { code: "MK_TAKE_OVER_REFUSED" });
     beginHandOver(handed([now - 61_000, ...new Array<number>(9).fill(now)]));
   });

@@ -8,7 +8,8 @@ import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
-import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
+import type { HttpServer } from "#maceken/node/server/http-server.js";
+import { startHttpServer } from "../lib/http-server.ts";
 import { appOf, Idle } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
 

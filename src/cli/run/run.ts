@@ -100,8 +100,8 @@ export async function runCommand(
       onTakenOver: () => onNote({ level: "info", message: "another process has taken over the node" }),
     });
   const held = isHeld ? new Promise((resolve) => process.on("SIGUSR2", resolve)) : undefined;
-  const { runParent } = await import("../../cluster/parent.ts");
-  return runParent({
+  const { Parent } = await import("../../cluster/parent.ts");
+  return new Parent({
     launch: { ...settings, hasSpare, entry: fileURLToPath(new URL("./part-entry.js", import.meta.url)) },
     count: parts,
     stopping,
@@ -114,7 +114,7 @@ export async function runCommand(
       onReady(ready);
     },
     onDrained: (hasJobs) => printDrained(json, hasJobs),
-  });
+  }).run();
 }
 
 /** The exit codes after which a supervisor should not start a node again, each with what is at fault. */

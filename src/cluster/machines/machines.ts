@@ -4,7 +4,7 @@
  * nothing while the database is away. Failover does not depend on it, because a standby takes over by itself.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
+import { delay } from "../../base/timers-node.ts";
 import { hostName, nameOfProcess } from "../../database/claim.ts";
 import { isOutage } from "../../database/failures.ts";
 import {
@@ -23,6 +23,7 @@ import { Stepper, type Steps } from "../rules/stepper.ts";
 import { admit, type Applicant } from "./admission.ts";
 import { MachineNotes } from "./machines-notes.ts";
 import { processExists } from "../../system/processes.ts";
+import { Pause } from "../../node/process/node-time.ts";
 
 const heartbeatMs = 500;
 /** The heartbeat interval while parts are being handed over. */
@@ -46,18 +47,11 @@ export interface PlacingOptions extends Applicant {
   onOwners(names: readonly string[]): void;
 }
 
-export interface Placing {
-  /** Gives this machine's parts to other machines that can run them. The remaining processes keep running. */
-  handOver(): Promise<void>;
-  /** Call this when all processes have ended. */
-  close(): Promise<void>;
-}
-
 /**
  * Resolves when this machine has joined. No process has been started if it fails. Errors: those of `admit`,
  * MK_PARTS_DIFFER, MK_DATABASE_UNAVAILABLE.
  */
-export async function placeParts(options: PlacingOptions): Promise<Placing> {
+export async function placeParts(options: PlacingOptions): Promise<OwnMachine> {
   const { url, name, processes } = options;
   // The first part would refuse a wrong number of parts too, but by then the other machines would count on this one.
   const stored = await partsInDatabase(url, name);
@@ -83,7 +77,7 @@ function hasEndedHere({ host, pid }: Machine): boolean {
   return host === hostName && (pid === process.pid || !processExists(pid));
 }
 
-class OwnMachine implements Placing {
+export class OwnMachine {
   readonly #options: PlacingOptions;
   readonly #table: MachinesTable;
   readonly #stepper: Stepper;
@@ -99,7 +93,7 @@ class OwnMachine implements Placing {
   #lastErrorMessage = "";
   /** The loop of heartbeats; undefined if this machine has not joined. */
   #running: Promise<void> | undefined;
-  #wake: () => void = () => {};
+  readonly #pause = new Pause();
   #stepped: () => void = () => {};
 
   constructor(options: PlacingOptions, table: MachinesTable, takesBack: boolean) {
@@ -118,6 +112,7 @@ class OwnMachine implements Placing {
     this.#running = this.#run();
   }
 
+  /** Gives this machine's parts to other machines that can run them. The remaining processes keep running. */
   async handOver(): Promise<void> {
     if (this.#running === undefined) return;
     const { name, onNote } = this.#options;
@@ -137,6 +132,7 @@ class OwnMachine implements Placing {
     onNote({ level: "warn", message });
   }
 
+  /** Call this when all processes have ended. */
   async close(): Promise<void> {
     this.#isOver = true;
     this.#changed();
@@ -147,19 +143,12 @@ class OwnMachine implements Placing {
 
   #changed(): void {
     this.#hasChanged = true;
-    this.#wake();
+    this.#pause.end();
   }
 
   async #run(): Promise<void> {
     do {
-      if (!this.#hasChanged)
-        await new Promise<void>((resolve) => {
-          const timer = setTimeout(resolve, this.#heartbeatMs);
-          this.#wake = () => {
-            clearTimeout(timer);
-            resolve();
-          };
-        });
+      if (!this.#hasChanged) await this.#pause.for(this.#heartbeatMs);
       // A last round runs after the end, so that the versions of this machine's parts are recorded.
       await this.#round().catch((error: unknown) => this.#failed(error));
     } while (!this.#isOver);
@@ -210,7 +199,8 @@ class OwnMachine implements Placing {
   async #noteVersions({ machines, versions }: Published, ownerless: readonly number[]): Promise<void> {
     const { version, processes } = this.#options;
     // A machine may have died between the upgrade of a part and its next heartbeat.
-    const outdated = processes.takeOutdated().filter((index) => ownerless.includes(index));
+    const outdated = ownerless.filter((index) => processes.outdated.has(index));
+    processes.outdated.clear();
     // A version that is too low is corrected by the next refusal. One that is too high would skip a deployment.
     const higher = machines.map((each) => each.version).filter((each) => each > version);
     const newer = higher.length === 0 ? version + 1 : Math.min(...higher);

@@ -29,7 +29,6 @@ export interface WatchedChild {
 }
 
 export class HungParts {
-  readonly #hung = new WeakSet<PartChild>();
   readonly #killBusyAfter: number;
   readonly #onNote: (note: Note) => void;
 
@@ -43,23 +42,18 @@ export class HungParts {
     this.#onNote = onNote;
   }
 
-  has(child: PartChild): boolean {
-    return this.#hung.has(child);
-  }
-
-  /** Call this for each child, once in each heartbeat interval. Returns whether the result of `has` has changed. */
+  /** Call this for each child, once in each heartbeat interval. Returns whether its `isHung` has changed. */
   check(watched: WatchedChild): boolean {
     const { child, title, isOwner, isReported } = watched;
     const missed = child.missedHeartbeats++;
     const isSuspended = missed >= noteAfter && whatStopped(child.pid) === "signal";
     const isHung = missed >= noteAfter && (isOwner || isSuspended);
-    const wasHung = this.#hung.has(child);
+    const wasHung = child.isHung;
     const killAfter = isSuspended ? killSuspendedAfter : this.#killBusyAfter;
     if (isHung && !wasHung && !isReported) this.#noteHung(watched, isSuspended, killAfter - missed);
     if (wasHung && missed < noteAfter && !isReported)
       this.#onNote({ level: "info", message: `${title} answers again` });
-    if (isHung) this.#hung.add(child);
-    else this.#hung.delete(child);
+    child.isHung = isHung;
     if (isHung && missed >= killAfter) {
       const message = `${title} has hung for ${seconds(missed)} s: process ${child.pid} is killed, which loses nothing`;
       this.#onNote({ level: "warn", message });

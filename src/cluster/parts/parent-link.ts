@@ -19,6 +19,7 @@ import {
   type RunOrder,
   type ToChild,
 } from "./part-messages.ts";
+import type { EffectGrace } from "../../node/effects/effect-grace.ts";
 
 const standbyPollMs = 50;
 /** How long requests may take when the whole node stops. A node in one piece gives them the same time. */
@@ -65,13 +66,7 @@ export function sourcesFromParent(): Promise<KeptSources> {
 }
 
 type OfferedConnection = Extract<ToChild, { say: "connection" }>;
-
-/** See node/effects/effect-grace.ts. */
-interface OwnEffects {
-  readonly ms: number;
-  settleForStop(): Promise<void>;
-  cutShort(): void;
-}
+type OwnEffects = Pick<EffectGrace, "ms" | "settleForStop" | "cutShort">;
 
 export class ParentLink {
   /** Resolves when the node of this process is to stop. */

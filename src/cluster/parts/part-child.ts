@@ -39,12 +39,12 @@ interface Offer {
   done(): void;
 }
 
-export class PartChild {
+export class PartChild extends Child<ToChild, FromChild | null> {
   /** How many heartbeats the process has missed in a row (hung-parts.ts). */
   missedHeartbeats = 0;
+  isHung = false;
   /** The resident memory at the last heartbeat. */
   memoryBytes = 0;
-  readonly #child: Child<ToChild, FromChild | null>;
   #listener: ChildListener;
   #refusal: ChildRefusal | undefined;
   #offer: Offer | undefined;
@@ -52,8 +52,7 @@ export class PartChild {
   #isStopping = false;
 
   constructor({ entry, runtime }: Launch, order: ChildOrder, listener: ChildListener) {
-    this.#listener = listener;
-    this.#child = new Child({
+    super({
       module: entry,
       // The arguments only identify the process in `ps`.
       args: [order.options.name, order.do === "run" ? `${order.index}/${order.count}` : order.do],
@@ -67,6 +66,7 @@ export class PartChild {
         this.#listener.onEnd({ ...end, refusal: this.#refusal });
       },
     });
+    this.#listener = listener;
   }
 
   /** Gives a spare process its part. */
@@ -76,21 +76,9 @@ export class PartChild {
     return this;
   }
 
-  get pid(): number | undefined {
-    return this.#child.pid;
-  }
-
-  get ended(): Promise<unknown> {
-    return this.#child.ended;
-  }
-
   /** Whether the child has answered the last offer, and can get another one. */
   get isFree(): boolean {
-    return this.#offer === undefined && this.#child.isConnected;
-  }
-
-  send(message: ToChild): void {
-    this.#child.send(message);
+    return this.#offer === undefined && this.isConnected;
   }
 
   /**
@@ -101,17 +89,13 @@ export class PartChild {
     const message = { say: "connection", id: ++this.#offers, port, isContinued } as const;
     return new Promise((done) => {
       this.#offer = { id: message.id, askAgain: setTimeout(() => this.send(message), askAgainMs), claim, done };
-      this.#child.send(message, handle);
+      this.send(message, handle);
     });
   }
 
-  stop(effectGraceMs = 0): void {
+  askToStop(effectGraceMs = 0): void {
     this.#isStopping = true;
-    this.#child.stop({ say: "stop" }, stopTimeoutMs + effectGraceMs);
-  }
-
-  kill(): void {
-    this.#child.kill();
+    this.stop({ say: "stop" }, stopTimeoutMs + effectGraceMs);
   }
 
   #onMessage(message: FromChild | null, handle: SocketHandle | undefined): void {

@@ -9,10 +9,10 @@ import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
 import type { SocketHandle } from "../../node/server/socket-internals.ts";
 import { Supervisor } from "../process/supervisor.ts";
 import { remedyWhileMixed } from "../rules/mixed-versions.ts";
-import { type PartEnd, restartsPart } from "../rules/restart-rules.ts";
-import type { ChildListener, PartChild, PartChildEnd } from "./part-child.ts";
-import { errorOfRefusal, type FromChild, type ReadyPart } from "./part-messages.ts";
-import type { PartsHost } from "./part-processes.ts";
+import { restartsPart } from "../rules/restart-rules.ts";
+import type { PartChild, PartChildEnd } from "./part-child.ts";
+import { errorOfRefusal, type FromChild, type ReadyPart, type ToChild } from "./part-messages.ts";
+import type { PartProcesses } from "./part-processes.ts";
 
 /** The backoff is reset when a process has been the owner for `steadyMs`. */
 const minBackoffMs = 50;
@@ -73,37 +73,18 @@ export interface PartFailure {
   readonly message?: string;
 }
 
-/** What a slot needs from the set of all parts (part-processes.ts). */
-export interface SlotOwner {
-  readonly count: number;
-  readonly host: Pick<PartsHost, "isReplaced" | "onNote" | "returned">;
-  readonly isLeaving: boolean;
-  readonly hasSpare: boolean;
-  /** The remedy for a refusal while the parts have different versions. */
-  readonly remedyIfMixed: string | undefined;
-  haveFilesChanged(): boolean;
-  mayLaunch(): boolean;
-  launch(index: number, how: HowToStart, listener: ChildListener): PartChild;
-  circumstances(exitCode: number): Pick<PartEnd, "blames" | "mayGiveUp" | "hasWorked">;
-  onMessage(index: number, message: FromChild): void;
-  /** Called when the data of the part have a higher version than this parent's. */
-  outdated(index: number): void;
-  giveUp(failure: PartFailure): void;
-  changed(): void;
-}
-
 export class PartSlot {
   readonly index: number;
   /** The part's name in notes: "part 3", or "the node" if the node is in one piece. */
   readonly title: string;
-  readonly #owner: SlotOwner;
+  readonly #owner: PartProcesses;
   readonly #supervisor: Supervisor<PartRun, PartChildEnd>;
   #how: HowToStart = {};
   #deploymentFailures = 0;
   /** The notes that were printed since the part last ran. They are not repeated. */
   readonly #noted = new Set<string>();
 
-  constructor(index: number, owner: SlotOwner) {
+  constructor(index: number, owner: PartProcesses) {
     this.index = index;
     this.title = owner.count === 1 ? "the node" : `part ${index}`;
     this.#owner = owner;
@@ -160,7 +141,7 @@ export class PartSlot {
   async restart(): Promise<void> {
     const { run } = this;
     if (run === undefined) return;
-    if (run.state !== "stopping" || run.forwards === true) run.child.stop(run.ready?.effectGraceMs);
+    if (run.state !== "stopping" || run.forwards === true) run.child.askToStop(run.ready?.effectGraceMs);
     run.state = "stopping";
     run.forwards = false;
     this.#owner.changed();
@@ -179,26 +160,22 @@ export class PartSlot {
 
   /** Lets the new process ask the old one to settle its effects. */
   settle(): void {
-    const run = this.run!;
-    run.stage = "settling";
-    run.child.send({ say: "settle" });
-    this.#owner.changed();
+    this.#tell("settling", { say: "settle" });
   }
 
   /** Lets the new process pause the old one, or lock a part that has none. */
   open(firstTurnsMs: number): void {
-    const run = this.run!;
-    run.stage = run.stage === "vacant" ? "locking" : "pausing";
-    run.child.send({ say: "open", firstTurnsMs });
-    this.#owner.changed();
+    this.#tell(this.run!.stage === "vacant" ? "locking" : "pausing", { say: "open", firstTurnsMs });
   }
 
   /** Lets the new process write. */
   commit(): void {
-    const { run } = this;
-    if (run === undefined || run.state === "stopping") return;
-    run.stage = "committed";
-    run.child.send({ say: "commit" });
+    if (this.run !== undefined && this.run.state !== "stopping") this.#tell("committed", { say: "commit" });
+  }
+
+  #tell(stage: DeploymentStage, message: ToChild): void {
+    this.run!.stage = stage;
+    this.run!.child.send(message);
     this.#owner.changed();
   }
 
@@ -274,7 +251,9 @@ export class PartSlot {
     const { code, how, refusal } = run.state === "stopping" ? overdueEnd : end;
     if (this.#how.takeOver === true && this.#how.deploys === true) this.#deploymentFailures++;
     const restarts = restartsPart({
-      ...this.#owner.circumstances(code),
+      blames: this.#owner.host.blames(code),
+      mayGiveUp: this.#owner.mayGiveUp,
+      hasWorked: this.#owner.hasWorked,
       refusal: refusal?.code,
       wasSignalled: code === 0 || code > 128,
       deploymentFailures: this.#deploymentFailures,
@@ -284,7 +263,7 @@ export class PartSlot {
       this.#owner.giveUp(this.#failure({ code, how, refusal }));
       return "never";
     }
-    if (refusal?.code === "MK_VERSION_LOWER") this.#owner.outdated(this.index);
+    if (refusal?.code === "MK_VERSION_LOWER") this.#owner.outdated.add(this.index);
     const maxMs = refusal !== undefined && this.#owner.haveFilesChanged() ? maxWrongFilesBackoffMs : maxBackoffMs;
     const delayMs = this.#owner.hasSpare ? 0 : Math.min(wasSteady ? minBackoffMs : usualMs, maxMs);
     this.#noteRestart({ how, refusal }, delayMs);
@@ -292,7 +271,7 @@ export class PartSlot {
   }
 
   #failure({ code, how, refusal }: Omit<PartChildEnd, "signal">): PartFailure {
-    const { mayGiveUp, hasWorked } = this.#owner.circumstances(code);
+    const { mayGiveUp, hasWorked } = this.#owner;
     // An error of the first process concerns the whole command, so its message names no part.
     const index = hasWorked && this.#owner.count > 1 ? this.index : undefined;
     if (refusal !== undefined)

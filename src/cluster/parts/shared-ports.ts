@@ -3,6 +3,7 @@
  * from them, and offers them to the children that own a part. A child gets one offer at a time. If it is slow to
  * answer, the connection is offered to another child too.
  */
+import { once } from "node:events";
 import { createServer, type AddressInfo, type ListenOptions, type Server } from "node:net";
 import type { MaceKenError } from "../../base/error.ts";
 import type { HttpPort } from "../../node/server/node-http.ts";
@@ -64,17 +65,14 @@ export class SharedPorts {
   }
 
   /** Listens at one address, or with a listener that another process has passed on. Resolves with the port's number. */
-  listenWith(port: HttpPort, where: ListenOptions | SocketHandle): Promise<number> {
+  async listenWith(port: HttpPort, where: ListenOptions | SocketHandle): Promise<number> {
     const server = createServer();
-    return new Promise((resolve, reject) => {
-      server.once("error", reject).listen(where, () => {
-        interceptConnections(server, (handle) => this.accept(port, handle, false));
-        const { address: host, port: number } = server.address() as AddressInfo;
-        this.addresses[port] ??= { host, port: number };
-        this.#servers.push([port, server]);
-        resolve(number);
-      });
-    });
+    await once(server.listen(where), "listening");
+    interceptConnections(server, (handle) => this.accept(port, handle, false));
+    const { address: host, port: number } = server.address() as AddressInfo;
+    this.addresses[port] ??= { host, port: number };
+    this.#servers.push([port, server]);
+    return number;
   }
 
   /** The listening sockets. Another process that gets them accepts connections beside this one. */

@@ -1,9 +1,9 @@
 /** What a spare process and the node that it follows say to their parent. spare.ts is the other side. */
-import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import type { SpareLink, SpareRole } from "../../node/process/spare-ports.ts";
 import type { SpareFigures } from "../../observe/state/metrics.ts";
 import { sendToParent, whenParentEnds } from "./parent-link.ts";
 import type { RunOrder, ToChild } from "./part-messages.ts";
+import { Pause } from "../../node/process/node-time.ts";
 
 const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 
@@ -11,7 +11,7 @@ const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 export class SpareOfParent implements SpareRole {
   readonly promoted: Promise<RunOrder>;
   isPromoted = false;
-  #wake = (): void => {};
+  readonly #pause = new Pause();
 
   constructor() {
     // The parent gets the signal too, and ends this process.
@@ -26,20 +26,14 @@ export class SpareOfParent implements SpareRole {
         for (const signal of signals) process.off(signal, ignore);
         this.isPromoted = true;
         resolve(message.order);
-        this.#wake();
+        this.#pause.end();
       };
       process.on("message", onMessage);
     });
   }
 
   async pause(ms: number): Promise<void> {
-    if (this.isPromoted) return;
-    let timer: NodeJS.Timeout | undefined;
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-      timer = setTimeout(resolve, ms);
-    });
-    clearTimeout(timer);
+    if (!this.isPromoted) await this.#pause.for(ms);
   }
 
   caughtUp(atMs: number): void {

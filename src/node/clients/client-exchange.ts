@@ -4,7 +4,7 @@
  * measurements, a call takes a quarter of the processor time that it takes with fetch.
  */
 import { performance } from "node:perf_hooks";
-import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
+import type { IncomingMessage, RequestOptions } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, LongTimer, setTimeout, wallMs } from "../../base/timers-node.ts";
@@ -52,13 +52,11 @@ export interface CallTries {
   mayStillWait: boolean;
 }
 
-type SendRequest = (options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
-
 export class Exchange {
   readonly #origin: URL;
   readonly #options: ClientSettings;
   readonly #address: RequestOptions;
-  readonly #send: SendRequest;
+  readonly #http: typeof import("node:http");
   readonly #noAnswer: string;
   #wasNameFound = false;
   #probe: Promise<boolean> | undefined;
@@ -68,18 +66,15 @@ export class Exchange {
     this.#options = options;
     this.#noAnswer = `no answer within ${options.deadlineMs} ms`;
     const host = origin.hostname.replace(/^\[(.*)\]$/, "$1");
-    const connections = {
+    // An `import` reads all exports of node:http, which also loads Node's fetch client (40 ms on Node 22).
+    this.#http = process.getBuiltinModule(origin.protocol === "https:" ? "node:https" : "node:http") as never;
+    const agent = new this.#http.Agent({
       keepAlive: true,
       maxSockets: options.maxConnections,
       maxFreeSockets: options.maxConnections,
       lookup: rememberingLookup(),
-    };
-    this.#address = {
-      host,
-      port: origin.port === "" ? (origin.protocol === "https:" ? 443 : 80) : Number(origin.port),
-      method: "POST",
-    };
-    this.#send = senderOver(origin.protocol === "https:" ? "node:https" : "node:http", connections);
+    });
+    this.#address = { host, port: origin.port, method: "POST", agent };
   }
 
   /** `head`: the headers for each try, beside those for the body. */
@@ -164,7 +159,7 @@ export class Exchange {
       const headers = { ...head, "content-type": valueMediaType, "content-length": body.length };
       // Calls that wait may be using all connections.
       const options = { ...this.#address, path, headers, ...(isProbe ? { agent: false } : undefined) };
-      const request = this.#send(options, (response) => readAnswer(response, settle));
+      const request = this.#http.request(options, (response) => readAnswer(response, settle));
       let isWaiting = false;
       const lastMs = isProbe ? 0 : Math.max(0, Math.min(probeMs, timeoutMs / 2));
       const giveUp = (): void => {
@@ -197,16 +192,6 @@ export class Exchange {
       request.end(body);
     });
   }
-}
-
-/**
- * Loads the module with `getBuiltinModule`. An `import` reads all exports of node:http, which also loads Node's fetch
- * client (40 ms on Node 22).
- */
-function senderOver(protocol: "node:http" | "node:https", connections: object): SendRequest {
-  const { Agent, request } = process.getBuiltinModule(protocol) as typeof import("node:http");
-  const agent = new Agent(connections);
-  return (options, onResponse) => request({ agent, ...options }, onResponse);
 }
 
 function readAnswer(response: IncomingMessage, settle: (result: Try) => void): void {

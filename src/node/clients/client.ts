@@ -14,11 +14,10 @@ import type { Client } from "../../service/messages.ts";
 import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
 import type { CallTries, Exchange } from "./client-exchange.ts";
-import { validateClientOptions } from "./client-options.ts";
+import { validateClientOptions, askForHeaders } from "./client-options.ts";
 import { sessionsWith } from "./client-sessions.ts";
 import { encodeArgumentValues, formatSession, sessionHeader, valueMediaType } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
-import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
@@ -113,8 +112,9 @@ export function client<T>(url: string, options?: ClientOptions<DurationLike>): C
           : [headers, settings.deadlineMs];
       validateHeaders(given);
       const tries: CallTries = { timeoutMs: leftMs, mayStillWait: false };
+      // A lone surrogate cannot be encoded. It becomes U+FFFD, and the node answers that it has no such method.
       const ask: Ask = async (head) =>
-        (await exchange!).ask(`${path}/${encodedMethod(method)}${query}`, body, tries, () => ({
+        (await exchange!).ask(`${path}/${encodeURIComponent(method.toWellFormed())}${query}`, body, tries, () => ({
           ...given,
           ...asking,
           ...head(),
@@ -138,11 +138,6 @@ export function client<T>(url: string, options?: ClientOptions<DurationLike>): C
   }) as Client<T>;
 }
 
-/** A lone surrogate cannot be encoded. It becomes U+FFFD, and the node answers that it has no such method. */
-function encodedMethod(method: string): string {
-  return encodeURIComponent(method.replace(/\p{Surrogate}/gu, "\ufffd"));
-}
-
 /** The error does not show the value, which may be a secret. Errors: MK_USAGE. */
 function validateHeaders(headers: HeaderValues | undefined): void {
   if (headers === undefined) return;
@@ -162,7 +157,7 @@ function validateHeaders(headers: HeaderValues | undefined): void {
 /** The path ends with the name of the service. */
 function parseTarget(url: string): { readonly origin: URL; readonly path: string; readonly query: string } {
   const text = asText(url);
-  const parsed = URL.canParse(text) ? new URL(text) : undefined;
+  const parsed = URL.parse(text) ?? undefined;
   const path = parsed?.pathname.replace(/\/+$/, "") ?? "";
   if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
     const remedy = 'Write it as client("http://HOST:PORT/SERVICE").';

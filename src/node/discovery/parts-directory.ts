@@ -19,7 +19,7 @@ export interface StoredParts {
   readonly count: number;
 }
 
-/** See cluster/directory/version-file.ts. */
+/** See cluster/directory/directory-deployment.ts. */
 export const versionName = "maceken.version";
 
 /** The files that may exist before `maceken.parts` does. `maceken key` creates the key. */

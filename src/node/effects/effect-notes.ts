@@ -45,24 +45,6 @@ function remedyFor(error: unknown, attempt: number): string | undefined {
   return error.code === "MK_TIMED_OUT" ? "If the effect needs longer, raise its `timeoutMs`." : undefined;
 }
 
-/** Warns once for each effect. */
-export function longBackoffNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["longBackoff"]> {
-  const warned = new Set<string>();
-  return (effect, retryAfterMs, maxRetryDelayMs) => {
-    if (warned.has(effect)) return;
-    warned.add(effect);
-    onNote({
-      level: "warn",
-      message: `effect ${effect} waits ${span(retryAfterMs)} for its next try, because its error has that \`retryAfterMs\`, although its \`maxRetryDelayMs\` is ${span(maxRetryDelayMs)}`,
-      fields: {
-        effect,
-        remedy:
-          "If that is too long, catch the error in the effect, and throw one with a smaller `retryAfterMs` or without it.",
-      },
-    });
-  };
-}
-
 const pitfalls: Readonly<Record<Pitfall, { readonly what: string; readonly remedy: string }>> = {
   ignoresSignal: {
     what: "is still running after its try was cancelled, so more calls may run at once than its `concurrency` allows",
@@ -78,30 +60,37 @@ const pitfalls: Readonly<Record<Pitfall, { readonly what: string; readonly remed
   },
 };
 
-/** Warns once for each effect and pitfall. */
-export function pitfallNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["pitfall"]> {
-  const warned = new Set<string>();
-  return (effect, pitfall) => {
-    const { what, remedy } = pitfalls[pitfall];
-    const message = `effect ${effect} ${what}`;
-    if (!warned.has(message)) onNote({ level: "warn", message, fields: { effect, remedy } });
-    warned.add(message);
-  };
-}
-
 const abandonments: Readonly<Record<Abandonment, string>> = {
   call: "was abandoned while it ran: it may have happened, but no handler gets its result",
   loop: "was ended while it ran, because its loop has ended",
   unread: `was ended, because its loop has taken no value for ${maxUnreadMs / 1_000} s; it runs again if the loop goes on`,
 };
 
-/** The note has the idempotency key, with which an operator can ask the other system what has happened. */
-export function abandonmentNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["abandoned"]> {
-  return (effect, idempotencyKey, what) =>
-    onNote({
-      // Leaving a loop is the usual way to end an effect that yields.
-      level: what === "call" ? "warn" : "info",
-      message: `effect ${effect} with the idempotency key ${idempotencyKey} ${abandonments[what]}`,
-      fields: { effect, idempotencyKey },
-    });
+/** Warns of a long backoff once for each effect, and of a pitfall once for each effect and pitfall. */
+export function effectWarnings(
+  onNote: (note: Note) => void,
+): Pick<EffectPorts, "longBackoff" | "pitfall" | "abandoned"> {
+  const warned = new Set<string>();
+  const warnOnce = (effect: string, topic: string, what: string, remedy: string): void => {
+    if (warned.has(`${topic} ${effect}`)) return;
+    warned.add(`${topic} ${effect}`);
+    onNote({ level: "warn", message: `effect ${effect} ${what}`, fields: { effect, remedy } });
+  };
+  return {
+    longBackoff(effect, retryAfterMs, maxRetryDelayMs) {
+      const what = `waits ${span(retryAfterMs)} for its next try, because its error has that \`retryAfterMs\`, although its \`maxRetryDelayMs\` is ${span(maxRetryDelayMs)}`;
+      const remedy =
+        "If that is too long, catch the error in the effect, and throw one with a smaller `retryAfterMs` or without it.";
+      warnOnce(effect, "longBackoff", what, remedy);
+    },
+    pitfall: (effect, pitfall) => warnOnce(effect, pitfall, pitfalls[pitfall].what, pitfalls[pitfall].remedy),
+    // The note has the idempotency key, with which an operator can ask the other system what has happened.
+    abandoned: (effect, idempotencyKey, what) =>
+      onNote({
+        // Leaving a loop is the usual way to end an effect that yields.
+        level: what === "call" ? "warn" : "info",
+        message: `effect ${effect} with the idempotency key ${idempotencyKey} ${abandonments[what]}`,
+        fields: { effect, idempotencyKey },
+      }),
+  };
 }

@@ -40,7 +40,6 @@ import { unreadable } from "../../turn/state/payload.ts";
 import { lostInJson } from "../http/http-answer.ts";
 import { defaultHttpLimits } from "../http/http-limits.ts";
 import type { HttpAddresses, HttpPort } from "../server/node-http.ts";
-import type { LineChannel } from "./line-channel.ts";
 import type { SentError } from "../operators/control-socket.ts";
 
 export type FromNew =
@@ -53,7 +52,7 @@ export type FromNew =
   | {
       readonly say: "end";
       readonly rehearsedMs: number;
-      readonly http?: HttpAddresses;
+      readonly http?: HttpAddresses | undefined;
       readonly reversibleVersion?: number | undefined;
     }
   /**
@@ -138,34 +137,6 @@ export function oldProcessTooOld(): MaceKenError {
   const remedy =
     "Take the node over with MaceKen 0.9.0 first. Or start this process with `--wait` instead of `--take-over`, and then stop the old one.";
   return releaseTooOld("the process that has the node", "it is not taken over, and goes on", remedy);
-}
-
-/** Says "begun", and later "serving" if the old process waits for that. */
-export function sayBegun(
-  send: (message: FromNew) => void,
-  http: HttpAddresses,
-  { server }: RequestTaker,
-  old: Extract<FromOld, { say: "read" }> | undefined,
-): void {
-  const serving = old?.hasServer ? server?.serving(old.hasRequestHandler) : undefined;
-  send({
-    say: "begun",
-    http,
-    takesRequests: true,
-    saysServing: serving !== undefined,
-    reports: true,
-  });
-  void serving?.then(() => send({ say: "serving" }));
-}
-
-/** Ends the channel of a new process. If that process has begun, the old one first gets the answers that are ready. */
-export async function endConversation(
-  channel: LineChannel<FromNew, FromOld>,
-  node: RequestTaker | undefined,
-): Promise<void> {
-  if (node === undefined) return channel.close();
-  if (node.hasEndedCleanly) channel.send({ say: "leaving" });
-  await channel.end();
 }
 
 const acceptsJson: AcceptsAnswer = (value) => lostInJson(value, defaultHttpLimits.maxDepth);

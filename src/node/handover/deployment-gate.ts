@@ -4,7 +4,7 @@
  * before that process is paused, and before the first write. If it ends at any of these points, the old process continues.
  */
 export interface DeploymentGate {
-  /** Whether this process may ask the old one to settle its effects (settling.ts). */
+  /** Whether this process may ask the old one to settle its effects (old-line.ts). */
   readonly maySettle: boolean;
   /** Whether this process may pause the old one, and take the log. */
   readonly isOpen: boolean;

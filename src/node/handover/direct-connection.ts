@@ -3,7 +3,9 @@
  * travels through the database. Both sides prove with mutual TLS that they have the node's key. conversation.ts has the
  * messages.
  */
-import type { Socket } from "node:net";
+import { lookup } from "node:dns";
+import { once } from "node:events";
+import { connect, isIP, type Socket } from "node:net";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { hostName, processOf } from "../../database/claim.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
@@ -52,9 +54,7 @@ export async function listenDirectly(
     () => {},
   );
   server.maxConnections = maxConnections;
-  await new Promise<void>((resolve, reject) =>
-    server.once("error", reject).listen({ port: 0, exclusive: true }, resolve),
-  );
+  await once(server.listen({ port: 0, exclusive: true }), "listening");
   server.on("error", () => {}).unref();
   const { port } = server.address() as { readonly port: number };
   return { at: { port, hosts: ownAddresses(knownAddress) }, close: () => server.close() };
@@ -68,15 +68,14 @@ export async function connectDirectly(directory: string, by: string, at: unknown
   const point = meetingPointIn(at);
   if (point === undefined) return undefined;
   const { wire, key } = await wireOf(directory);
-  const connect = (hosts: readonly string[]): Promise<Socket | undefined> => firstOf(wire, key, hosts, point.port);
+  const reach = (hosts: readonly string[]): Promise<Socket | undefined> => firstOf(wire, key, hosts, point.port);
   const isHere = processOf(by).host === hostName;
-  return (isHere ? await connect(["127.0.0.1"]) : undefined) ?? connect(point.hosts);
+  return (isHere ? await reach(["127.0.0.1"]) : undefined) ?? reach(point.hosts);
 }
 
 /** Validates a meeting point, because any client of the database can send anything. */
 function meetingPointIn(given: unknown): MeetingPoint | undefined {
   const { port, hosts } = (given ?? {}) as Partial<Record<keyof MeetingPoint, unknown>>;
-  const { isIP } = process.getBuiltinModule("node:net");
   const isValid =
     Number.isInteger(port) &&
     (port as number) > 0 &&
@@ -89,7 +88,6 @@ function meetingPointIn(given: unknown): MeetingPoint | undefined {
 
 /** Tries all addresses at once, because an unreachable address may not even refuse the connection. */
 function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number): Promise<Socket | undefined> {
-  const { lookup } = process.getBuiltinModule("node:dns");
   return new Promise((resolve) => {
     const trying = new Set<Socket>();
     const end = (found?: Socket): void => {
@@ -113,14 +111,9 @@ function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number
   });
 }
 
-export function canConnect(at: HostPort): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = process.getBuiltinModule("node:net").connect(at);
-    const report = (is: boolean): void => {
-      resolve(is);
-      socket.destroy();
-    };
-    setTimeout(() => report(false), connectMs).unref();
-    socket.once("connect", () => report(true)).on("error", () => report(false));
-  });
+export async function canConnect(at: HostPort): Promise<boolean> {
+  const socket = connect({ ...at, signal: AbortSignal.timeout(connectMs) });
+  const isConnected = await once(socket, "connect").catch(() => false);
+  socket.destroy();
+  return isConnected !== false;
 }

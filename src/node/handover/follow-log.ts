@@ -91,7 +91,7 @@ export async function followLog(
     // Closed segments are scanned now, and not while requests wait.
     if (reads && (follower.segment ?? 0) > known.open) {
       known.open = follower.segment!;
-      await writer.read(() => openLog(known));
+      await (writer.read?.(() => openLog(known)) ?? openLog(known));
     }
     const isCurrent = reads && pruning === undefined;
     const endedMs = nowMs();

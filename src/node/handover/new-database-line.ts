@@ -4,51 +4,30 @@
  * standby has begun.
  */
 import type { Socket } from "node:net";
-import { performance } from "node:perf_hooks";
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-connection.ts";
 import type { DeploymentGate } from "./deployment-gate.ts";
-import { Settling } from "./settling.ts";
 import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
-import {
-  answerMessage,
-  endConversation,
-  type FromNew,
-  type FromOld,
-  type HandedRequest,
-  oldProcessTooOld,
-  type RequestTaker,
-  runHanded,
-  sayBegun,
-} from "./conversation.ts";
+import { type FromNew, type FromOld, oldProcessTooOld, type RequestTaker } from "./conversation.ts";
 import type { Rehearsal } from "./way-back.ts";
+import { OldLine } from "./old-line.ts";
+import { Pause } from "../process/node-time.ts";
 
 /** A connection that stays silent for this time is closed, because the owner tries several addresses and uses one. */
 const silentMs = 5_000;
 
 export class OwnerLine {
-  /** The times of this node's recent handovers, including this one, in ms since 1970. */
-  takenOver: readonly number[] = [];
-  handOverMs: number | undefined;
-  #askedToEndAtMs = 0;
+  /** The owner that has connected last. Its channel may have closed since. */
+  old: OldLine | undefined;
   readonly #directory: string;
   readonly #onNote: (note: Note) => void;
   #server: Promise<DirectServer | undefined> | undefined;
-  #channel: LineChannel<FromNew, FromOld> | undefined;
   /** The owner that was asked for the log. */
   #owner = "";
-  /** The last message on the channel. */
-  #phase: "nothing" | "read" | "end" | "ended" | "begun" = "nothing";
-  /** Set when this process has begun, which means that its first record is durable. */
-  #node: RequestTaker | undefined;
-  #read: Extract<FromOld, { say: "read" }> | undefined;
-  #settling: Settling | undefined;
   #refusal: MaceKenError | undefined;
-  #wake: () => void = () => {};
+  readonly #pause = new Pause();
 
   /** `directory` must have the node's files when `open` is called. */
   constructor(directory: string, onNote: (note: Note) => void) {
@@ -62,7 +41,7 @@ export class OwnerLine {
    */
   async open(owner: string, knownAddress?: string): Promise<MeetingPoint | undefined> {
     this.#owner = owner;
-    this.#phase = "nothing";
+    this.old = undefined;
     this.#server ??= listenDirectly(this.#directory, (socket) => this.#opened(socket), knownAddress).catch(
       (error: unknown) => {
         const message = `the take-over will have a gap, because this process cannot open a port for the old one: ${messageOf(error)}`;
@@ -79,11 +58,7 @@ export class OwnerLine {
       socket.setTimeout(0);
       this.#onMessage(channel, message);
     });
-    channel.onClose(() => {
-      if (channel !== this.#channel) return;
-      this.#channel = undefined;
-      this.#wake();
-    });
+    channel.onClose(() => this.#pause.end());
   }
 
   #onMessage(channel: LineChannel<FromNew, FromOld>, message: FromOld): void {
@@ -95,25 +70,12 @@ export class OwnerLine {
     } else if (message.say === "read" && message.wantsReports !== true) {
       this.#refusal = oldProcessTooOld();
       channel.close();
-    } else if (message.say === "read") {
-      this.#channel = channel;
-      this.#phase = "read";
-      this.takenOver = message.takenOver;
-      this.#read = message;
-      this.#settling = new Settling(message.effectGraceMs, () => channel.send({ say: "settle" }));
-    } else if (message.say === "settled") this.#settling?.settled();
-    else if (message.say === "ended") this.#phase = "ended";
-    else if (message.say === "request") this.#run(message);
+    } else if (message.say === "read") this.old = new OldLine(channel, message);
     else if (message.say === "busy") {
       this.#noteNotYet(message.why);
       channel.close();
-    }
-    this.#wake();
-  }
-
-  #run(handed: HandedRequest): void {
-    const { request } = handed;
-    void runHanded(handed, this.#node!).then((outcome) => this.answer(request, outcome));
+    } else this.old?.onMessage(message);
+    this.#pause.end();
   }
 
   #noteNotYet(why: string): void {
@@ -121,43 +83,27 @@ export class OwnerLine {
   }
 
   get isOpen(): boolean {
-    return this.#channel !== undefined;
+    return this.old?.channel.isOpen === true;
   }
 
   /**
    * Returns whether this owner has let go of the log. To all other processes it seems alive until its lease expires.
    */
   hasEnded(owner: string): boolean {
-    return this.#phase === "ended" && owner === this.#owner;
-  }
-
-  /** Whether the owner is going to claim the log again if this process fails. */
-  get isWanted(): boolean {
-    return this.#channel !== undefined && this.#phase === "ended";
+    return this.old?.phase === "ended" && owner === this.#owner;
   }
 
   /**
-   * Asks the owner to settle and then to end, if it is connected. Call this in each round in which this process has caught up.
+   * Asks the owner to settle and then to end. Call this in each round in which it is connected and this process has caught up.
    * `http` is where this process will answer requests.
    */
   isReady(gate: DeploymentGate | undefined, rehearsal: Rehearsal, http: HttpAddresses): void {
-    if (this.#channel === undefined || this.#phase !== "read" || !this.#settling!.mayEnd(gate)) return;
-    const { reversibleVersion } = rehearsal;
-    const rehearsedMs = gate?.firstTurnsMs ?? rehearsal.rehearsedMs;
-    this.#phase = "end";
-    this.#askedToEndAtMs = performance.now();
-    this.#channel.send({ say: "end", rehearsedMs, http, reversibleVersion });
+    if (this.old?.phase === "read" && this.old.mayEnd(gate)) this.old.askToEnd(gate, rehearsal, http);
   }
 
   /** Resolves after this time, or when the owner has sent a message. Errors: MK_TAKE_OVER_REFUSED, MK_RELEASE_TOO_OLD. */
   async pause(timeoutMs: number): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, this.#phase === "ended" ? 0 : timeoutMs);
-      this.#wake = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
+    await this.#pause.for(this.old?.phase === "ended" ? 0 : timeoutMs);
     if (this.#refusal !== undefined) throw this.#refusal;
   }
 
@@ -166,20 +112,12 @@ export class OwnerLine {
    * clients that are still connected to it.
    */
   begun(http: HttpAddresses, node: RequestTaker): void {
-    this.#node = node;
-    if (this.#phase === "ended") this.handOverMs = performance.now() - this.#askedToEndAtMs;
-    this.#phase = "begun";
-    this.takenOver = [...this.takenOver, wallMs()];
-    sayBegun((message) => this.#channel?.send(message), http, node, this.#read);
+    this.old?.begun(http, node);
     void this.#server?.then((server) => server?.close());
-  }
-
-  answer(request: number, outcome: Outcome<unknown>): void {
-    this.#channel?.sendLazily(() => answerMessage(request, outcome));
   }
 
   async close(): Promise<void> {
     void this.#server?.then((server) => server?.close());
-    if (this.#channel !== undefined) await endConversation(this.#channel, this.#node);
+    await this.old?.close();
   }
 }

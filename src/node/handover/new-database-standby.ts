@@ -28,6 +28,7 @@ import { followLog, type LogWriter, type Round } from "./follow-log.ts";
 import type { OwnerLine } from "./new-database-line.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 import { type Rehearsal, rehearseHandOver } from "./way-back.ts";
+import type { OldLine } from "./old-line.ts";
 
 /**
  * Volatile fields and the values of `persistent` are rebuilt after new turns. The next update waits this many times as
@@ -153,11 +154,6 @@ export class Standby implements Predecessor {
     return manifest?.born === true && manifest.restoredAs === undefined;
   }
 
-  /** No retry is needed, because no other process changes the copy of the files. */
-  async read<T>(action: () => T): Promise<T> {
-    return action();
-  }
-
   async take(node: Successor): Promise<TakenNode> {
     const { kernel, makeCopy, atStart, listen, bindPorts } = node;
     const { found: database, followed, log, gate, asks, memory, waitMs, collectGarbage } = this.#options;
@@ -182,7 +178,6 @@ export class Standby implements Predecessor {
     collectGarbage();
     let untilMs = this.#ports.nowMs() + waitMs;
     const writer: LogWriter = {
-      read: (action) => this.read(action),
       fetch: () => this.#fetch(line, node.onNote),
       hasRead: (isAll, prepareMs) => this.#hasRead(node, follower, isAll, prepareMs),
       // Reads continue during the pruning, but cannot go through all objects.
@@ -248,7 +243,7 @@ export class Standby implements Predecessor {
       return followed.claim(seen, log);
     }
     // The timeout is checked before asking, because an owner that has been asked may stop for this process.
-    if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
+    if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.old?.isWanted !== true)
       throw inUse(found.node, found.url, this.#owner);
     if (isOther && asks && seen?.hasStirred === true && line?.isOpen !== true) await this.#ask(seen, line);
     if (seen !== undefined) this.#skipSettlingIfUnreachable(line, isOther && asks && seen.free === undefined);
@@ -373,26 +368,13 @@ export class Standby implements Predecessor {
     this.#options.line?.begun(addresses, node);
   }
 
-  /** Sends the answer to the old process, to which the client is still connected. */
-  answer(request: number, outcome: Outcome<unknown>): void {
-    this.#options.line?.answer(request, outcome);
-  }
-
   async close(): Promise<void> {
     this.#options.followed.close();
     await this.#options.line?.close();
   }
 
-  get isConnected(): boolean {
-    return this.#options.line?.isOpen === true;
-  }
-
-  get handOverMs(): number | undefined {
-    return this.#options.line?.handOverMs;
-  }
-
-  get takenOver(): readonly number[] {
-    return this.#options.line?.takenOver ?? [];
+  get line(): OldLine | undefined {
+    return this.#options.line?.old;
   }
 
   // ---- what clients and operators get while it waits

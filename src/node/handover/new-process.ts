@@ -14,6 +14,7 @@ import type { HostPort } from "../../transport/transport.ts";
 import type { RequestTaker } from "./conversation.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
+import type { OldLine } from "./old-line.ts";
 
 /** The components of the node that is starting. */
 export interface Successor {
@@ -44,12 +45,8 @@ export interface TakenNode {
 }
 
 export interface Predecessor {
-  /** The times of this node's recent handovers, including this one, in ms since 1970. */
-  readonly takenOver?: readonly number[];
-  /** The time from the request that the other process end to the first record of this one. Undefined without such a handover. */
-  readonly handOverMs?: number | undefined;
-  /** Whether the other process is still there, and may send requests or wait for answers. */
-  readonly isConnected?: boolean;
+  /** Undefined unless the other process has offered a handover. */
+  readonly line?: OldLine | undefined;
   /** Why requests are refused while this process waits. */
   readonly unavailableReason?: string;
   /** Whether this process answers messages that only read while it waits. */
@@ -61,8 +58,8 @@ export interface Predecessor {
   readonly isClose?: boolean;
   /** Whether this process has caught up, and the process that it follows is running. */
   readonly isHealthyStandby?: boolean;
-  /** Reads files that the other process may be changing, and retries if they look damaged. */
-  read<T>(action: () => T): Promise<T>;
+  /** Reads files that the other process may be changing, and retries if they look damaged. Absent if the files are a private copy. */
+  read?<T>(action: () => T): Promise<T>;
   /** Loads the node, and resolves when it belongs to this process. Errors: those of a start. */
   take(node: Successor): Promise<TakenNode>;
   /** Returns the other process's address for this port, if this process will inherit it. */
@@ -72,8 +69,6 @@ export interface Predecessor {
    * requests that the other process has left.
    */
   begun?(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void>;
-  /** Answers a request that came to the other process, where its client may still be waiting. */
-  answer?(request: number, outcome: Outcome<unknown>): void;
   /**
    * If the node has not begun here, the other process continues. This resolves when it does, so that the next start
    * finds it.

@@ -4,17 +4,17 @@
  * this process acts as a proxy until the load balancer has stopped using it.
  */
 import type { Socket } from "node:net";
-import { performance } from "node:perf_hooks";
-import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
 import { connectDirectly, canConnect } from "./direct-connection.ts";
-import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
+import { HandOver, type NewProcess, reserve } from "./old-process.ts";
 import { isLoopback } from "../../base/loopback.ts";
 import { showHostPort } from "../../transport/addresses.ts";
 import { LineChannel } from "./line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
+import type { RunningNode } from "../running/running-node.ts";
+import { waitUntil } from "../process/node-time.ts";
 
 /**
  * How long requests are forwarded. Load balancers probe every few seconds, and drop a process after two or three
@@ -33,7 +33,7 @@ const maxUnreachable = 16;
  * cannot be reached, this one stops only when it is asked a second time, which shows that the other process is still
  * alive.
  */
-export async function handOverElsewhere(node: OldNode, by: string, at: unknown): Promise<void> {
+export async function handOverElsewhere(node: RunningNode, by: string, at: unknown): Promise<void> {
   const socket = await connectDirectly(node.directory, by, at);
   if (socket === undefined && !notReached.has(by)) {
     if (notReached.size === maxUnreachable) notReached.clear();
@@ -56,10 +56,10 @@ const unspecified: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
 class NewProcessElsewhere implements NewProcess {
   readonly channel: LineChannel<FromOld, FromNew>;
-  readonly #node: OldNode;
+  readonly #node: RunningNode;
   readonly #host: string;
 
-  constructor(node: OldNode, socket: Socket, onMessage: (message: FromNew) => void) {
+  constructor(node: RunningNode, socket: Socket, onMessage: (message: FromNew) => void) {
     this.#node = node;
     // The socket has no address if the other process has already gone.
     this.#host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
@@ -94,9 +94,8 @@ class NewProcessElsewhere implements NewProcess {
   async serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
     if (http === undefined) return;
     http.forward(this.#seenFromHere(successor));
-    const untilMs = performance.now() + forwardingMs;
     // This wait must not keep a process alive whose node has stopped.
-    while (performance.now() < untilMs && !this.#node.isStopWaiting) await delay(stopPollMs, undefined, { ref: false });
+    await waitUntil(() => this.#node.isStopWaiting, forwardingMs, stopPollMs, { ref: false });
   }
 
   async give(http: NodeHttp | undefined): Promise<void> {

@@ -7,7 +7,7 @@ import { messageOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { waitUntil } from "../process/node-time.ts";
 import { type OpenResources, resourcesAddedSince } from "../process/open-resources.ts";
-import { afterMoveRemedy, type CutOff, hasAny } from "../process/cut-off.ts";
+import { afterMoveRemedy, type CutOff } from "../process/cut-off.ts";
 
 /** The program is taken to be done when it has made no call for this long. Tests with many handovers shorten it. */
 export const quietPeriod: { ms: number } = { ms: 3_000 };
@@ -59,7 +59,7 @@ export class ProgramWork {
     const isDone = (): boolean => {
       if (this.#isInHook) return false;
       if (!canCall()) return true;
-      if (this.#hasCallers() || hasAny(this.#unfinished())) busyAtMs = performance.now();
+      if (this.#hasCallers() || Object.values(this.#unfinished()).some(Boolean)) busyAtMs = performance.now();
       return isQuietSince(Math.max(busyAtMs, this.#calledAtMs));
     };
     await waitUntil(isDone, timeoutMs, pollMs);

@@ -42,7 +42,6 @@ const pageHeaders = [
 ];
 const answerHeaders = ["content-type", "application/json", "cache-control", "no-store"];
 const preflightHeaders = ["access-control-allow-headers", "authorization, content-type"];
-const errorFormat = { format: "json", maxDepth: 0 } as const;
 const maxQuestionBytes = 64 * 1024;
 
 export const probePaths: readonly string[] = ["/livez", "/readyz", "/metrics"];
@@ -96,7 +95,7 @@ export class AdminPages {
     if (this.#isPage(page) || page === "/history") this.#routes?.name(exchange, page);
     const { metricsOfParts } = this.#options;
     const refusal = page === "/metrics" && metricsAccess !== "open" && refusalOf(exchange.allHeaders(), metricsAccess);
-    if (refusal) exchange.answer(errorAnswer(refusal, errorFormat));
+    if (refusal) exchange.answer(errorAnswer(refusal));
     else if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
       void metricsOfParts().then(({ contentType, body }) => exchange.answer(textAnswer(contentType, body)));
     else if (page === "/find" || page === "/history") this.#askAcrossNodes(exchange, access, page);
@@ -121,7 +120,7 @@ export class AdminPages {
       const why = this.#options.notReady() ?? (this.#options.isStopping?.() ? "the node is stopping" : undefined);
       if (why !== undefined && url.endsWith("?standby") && this.#options.isStandby?.() === true)
         return textAnswer("text/plain", "standby\n");
-      if (why !== undefined) return errorAnswer(new MaceKenError("MK_HELD_BACK", why), errorFormat);
+      if (why !== undefined) return errorAnswer(new MaceKenError("MK_HELD_BACK", why));
       return textAnswer("text/plain", "ready\n");
     }
     const { contentType, body } = this.#options.metrics();
@@ -141,7 +140,7 @@ export class AdminPages {
     else if (meant !== null && meant !== this.#options.name) {
       const remedy = "Check the address: it is that of --admin.";
       const error = new MaceKenError("MK_HTTP_NOT_FOUND", "another node has this address", { remedy });
-      send(errorAnswer(error, { ...errorFormat, status: 421 }));
+      send(errorAnswer(error, { status: 421 }));
     } else this.#ask(exchange, access, route, send);
   }
 
@@ -150,7 +149,7 @@ export class AdminPages {
       // Any other error is a bug in MaceKen, and must end the node and not only this request.
       if (!(error instanceof MaceKenError)) throw error;
       const isBadQuery = route === "/history" && error.code === "MK_USAGE";
-      send(errorAnswer(error, isBadQuery ? { ...errorFormat, status: 400 } : errorFormat));
+      send(errorAnswer(error, isBadQuery ? { status: 400 } : {}));
     };
     try {
       const refusal = refusalOf(exchange.allHeaders(), access, route, this.#options.name);
@@ -205,9 +204,9 @@ function readPage(): string {
 
 function wrongMethod({ url, method }: Pick<HttpExchange, "url" | "method">, allow: string): HttpAnswer {
   const error = new MaceKenError("MK_HTTP_METHOD", `${pathOf(url)} does not support ${method}`);
-  return errorAnswer(error, { ...errorFormat, allow });
+  return errorAnswer(error, { allow });
 }
 
 export function nothingAt(path: string): HttpAnswer {
-  return errorAnswer(new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), errorFormat);
+  return errorAnswer(new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`));
 }

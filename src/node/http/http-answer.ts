@@ -25,16 +25,17 @@ const valueHeaders = ["content-type", valueMediaType];
 export const challenge: [string, string] = ["www-authenticate", "Bearer"];
 
 export interface AnswerOptions {
+  /** For an error, the default is JSON. */
   readonly format: BodyFormat;
   readonly maxDepth: number;
   /** Overrides the status that belongs to the error's code. */
-  readonly status?: number;
+  readonly status?: number | undefined;
   /** The status that the app has chosen for a Rejection. `client()` gets it in a header, because it tries again after some statuses. */
-  readonly chosen?: number;
+  readonly chosen?: number | undefined;
   /** The refused request may repeat one that has run, because its idempotency key has not been checked. */
   readonly isRepeated?: boolean;
   /** The methods that the path supports, for status 405. */
-  readonly allow?: string;
+  readonly allow?: string | undefined;
 }
 
 /** JSON that is about `maxTextLength` long or longer is returned as bytes. */
@@ -67,7 +68,7 @@ function notAcceptable(message: string, certainlyDidNotRun: boolean): MaceKenErr
   return new MaceKenError("MK_HTTP_NOT_ACCEPTABLE", `${message}, which JSON cannot represent`, { certainlyDidNotRun });
 }
 
-export function errorAnswer(given: Rejection | MaceKenError, options: AnswerOptions): HttpAnswer {
+export function errorAnswer(given: Rejection | MaceKenError, options: Partial<AnswerOptions> = {}): HttpAnswer {
   const error = options.isRepeated === true && given instanceof MaceKenError ? withDoubt(given) : given;
   const isValue = options.format === "value";
   const bodyOf = (told: Rejection | MaceKenError): string | Buffer =>
@@ -90,13 +91,12 @@ export function errorAnswer(given: Rejection | MaceKenError, options: AnswerOpti
   return { status, headers, body };
 }
 
-export function faultAnswer({ status, error }: HeadFault, headers: MessageHeaders): HttpAnswer {
-  return errorAnswer(error, {
-    format: answerFormat(headers),
-    maxDepth: 0,
-    status,
-    isRepeated: mayRepeat(headers),
-  });
+/** The answer to a request that is refused before it is read, in the format that it asks for. */
+export function refusalAnswer(
+  { status, error }: Omit<HeadFault, "status"> & { readonly status?: number },
+  headers: MessageHeaders,
+): HttpAnswer {
+  return errorAnswer(error, { format: answerFormat(headers), status, isRepeated: mayRepeat(headers) });
 }
 
 /** A client must be able to tell whether the compression or the type was wrong. */
@@ -147,7 +147,7 @@ let checkedLength = 0;
 export function findLoss(value: unknown, maxDepth: number): string | undefined {
   stepsLeft = maxSteps;
   checkedLength = 0;
-  const loss = typeof value === "object" && value !== null ? lossOfObject(value, maxDepth) : lossOfPrimitive(value);
+  const loss = lossOf(value, maxDepth);
   if (ancestors.length > 0) ancestors.length = 0;
   return loss === undefined ? undefined : `answer${loss}`;
 }
@@ -158,7 +158,8 @@ export function estimateJsonLength(value: unknown, maxDepth: number): number {
   return checkedLength;
 }
 
-function lossOfPrimitive(value: unknown): string | undefined {
+function lossOf(value: unknown, maxDepth: number): string | undefined {
+  if (typeof value === "object" && value !== null) return lossOfObject(value, maxDepth);
   checkedLength += typeof value === "string" ? value.length : 8;
   if (typeof value === "number") return Number.isFinite(value) ? undefined : ` is ${value}`;
   if (typeof value === "bigint") return " is a bigint";
@@ -175,7 +176,9 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
     return refAddress(value) === undefined ? ` is ${nameOf(value)}` : undefined;
   const keys = Object.keys(value);
   if (isArray && keys.length !== value.length) {
-    if (keys.length > value.length || !isIndex(keys.at(-1))) return ` has the property ${JSON.stringify(keys.at(-1))}`;
+    // The own keys of an array begin with its indexes.
+    if (keys.length > value.length || !/^\d+$/.test(keys.at(-1) ?? "0"))
+      return ` has the property ${JSON.stringify(keys.at(-1))}`;
     if (value.length - keys.length > maxHoles) return ` has ${value.length - keys.length} empty places`;
   }
   stepsLeft -= keys.length + ancestors.length;
@@ -183,8 +186,7 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
   ancestors.push(value);
   for (const key of keys) {
     checkedLength += key.length;
-    const child = (value as Record<string, unknown>)[key];
-    const loss = typeof child === "object" && child !== null ? lossOfObject(child, maxDepth) : lossOfPrimitive(child);
+    const loss = lossOf((value as Record<string, unknown>)[key], maxDepth);
     if (loss !== undefined) return `${isArray ? `[${key}]` : fieldText(key)}${loss}`;
   }
   ancestors.pop();
@@ -203,14 +205,7 @@ function lossOfConverted(value: object, maxDepth: number): string | undefined {
     return ` is ${nameOf(value)}, whose method toJSON threw an error`;
   }
   if (value instanceof Date) return converted === null ? " is an invalid Date" : undefined;
-  return typeof converted === "object" && converted !== null
-    ? lossOfObject(converted, maxDepth)
-    : lossOfPrimitive(converted);
-}
-
-/** The own keys of an array begin with its indexes. */
-function isIndex(key: string | undefined): boolean {
-  return key === undefined || /^\d+$/.test(key);
+  return lossOf(converted, maxDepth);
 }
 
 function nameOf(value: object): string {

@@ -11,78 +11,50 @@ import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
  * client has read them. Limits their sum.
  */
 export class BodyMemory {
+  usedBytes = 0;
   readonly #maxBytes: number;
-  #usedBytes = 0;
-  readonly #shares = new WeakMap<Socket, ConnectionShare>();
+  /** The memory of which this is a share. All that counts here counts there too. */
+  #whole: BodyMemory | undefined;
+  #shares: WeakMap<Socket, BodyMemory> | undefined;
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, whole?: BodyMemory) {
     this.#maxBytes = maxBytes;
+    this.#whole = whole;
   }
 
-  get usedBytes(): number {
-    return this.#usedBytes;
+  hasRoom(bytes: number): boolean {
+    return this.usedBytes + bytes <= this.#maxBytes;
   }
 
   /** Reserves memory for more of a body; returns false if there is not enough left. */
   take(bytes: number): boolean {
-    if (this.#usedBytes + bytes > this.#maxBytes) return false;
-    this.#usedBytes += bytes;
+    if (!this.hasRoom(bytes) || this.#whole?.hasRoom(bytes) === false) return false;
+    this.count(bytes);
     return true;
   }
 
   /** Counts memory that is already in use, even beyond the limit. */
   count(bytes: number): void {
-    this.#usedBytes += bytes;
+    this.usedBytes += bytes;
+    this.#whole?.count(bytes);
   }
 
   give(bytes: number): void {
-    this.#usedBytes -= bytes;
+    this.count(-bytes);
   }
 
   /** The memory that one connection has reserved. It is released at the latest when the connection closes. */
-  shareOf(socket: Socket): ConnectionShare {
-    let share = this.#shares.get(socket);
-    if (share === undefined) {
-      const made = new ConnectionShare(this);
-      share = made;
-      this.#shares.set(socket, made);
-      socket.once("close", () => made.close());
-    }
+  shareOf(socket: Socket): BodyMemory {
+    this.#shares ??= new WeakMap();
+    const known = this.#shares.get(socket);
+    if (known !== undefined) return known;
+    const share = new BodyMemory(Infinity, this);
+    this.#shares.set(socket, share);
+    socket.once("close", () => {
+      this.give(share.usedBytes);
+      share.#whole = undefined;
+    });
     return share;
-  }
-}
-
-export class ConnectionShare {
-  readonly #memory: BodyMemory;
-  #usedBytes = 0;
-  #isClosed = false;
-
-  constructor(memory: BodyMemory) {
-    this.#memory = memory;
-  }
-
-  take(bytes: number): boolean {
-    if (this.#isClosed) return true;
-    const isTaken = this.#memory.take(bytes);
-    if (isTaken) this.#usedBytes += bytes;
-    return isTaken;
-  }
-
-  count(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#memory.count(bytes);
-    this.#usedBytes += bytes;
-  }
-
-  give(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#memory.give(bytes);
-    this.#usedBytes -= bytes;
-  }
-
-  close(): void {
-    this.#memory.give(this.#usedBytes);
-    this.#isClosed = true;
   }
 }
 
@@ -103,7 +75,7 @@ export function admitPiece(
   pieceBytes: number,
   readBytes: number,
   maxBytes: number,
-  memory: BodyMemory | ConnectionShare,
+  memory: BodyMemory,
 ): "tooLarge" | "noMemory" | undefined {
   if (isTooLarge(readBytes + pieceBytes, maxBytes)) return "tooLarge";
   return memory.take(pieceBytes) ? undefined : "noMemory";
@@ -116,7 +88,7 @@ export function admitPiece(
 export function readBody(
   request: IncomingMessage,
   maxBytes: number,
-  share: ConnectionShare,
+  share: BodyMemory,
   done: (body: Buffer) => void,
   refuse: (why: "tooLarge" | "noMemory") => void,
 ): void {

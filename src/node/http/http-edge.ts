@@ -23,7 +23,7 @@ import { AppDefinition } from "../../service/app.ts";
 import type { HttpOptions } from "../../service/http-options.ts";
 import { effectsHeader, effectsIn } from "../effects/effect-context.ts";
 import { labelOf } from "../watching/service-labels.ts";
-import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
+import { errorAnswer, lostInJson, outcomeAnswer, refusalAnswer } from "./http-answer.ts";
 import { nothingAt, probePaths, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import type { HideBug } from "./hidden-bugs.ts";
@@ -49,7 +49,6 @@ import {
   ticketType,
   type Identify,
   type LiveEdge,
-  type LiveHandler,
   type LiveNode,
 } from "./http-live.ts";
 import { ageHeader, decodeArgumentValues, turnHeader } from "./http-protocol.ts";
@@ -69,6 +68,8 @@ import {
 import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 import { Router, type Route } from "./router.ts";
+import type { LiveRequests } from "../live/live-requests.ts";
+import { filesAreGone } from "../running/loaded-soon.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 
@@ -106,7 +107,6 @@ export interface EdgeOptions {
   readonly admin?: AdminPages | undefined;
   /** Absent if the edge serves no live queries. */
   readonly live?: LiveNode | undefined;
-  readonly loadLive?: (edge: LiveEdge) => Promise<LiveHandler>;
   /** Absent in development and in tests, where callers see the texts of bugs. */
   readonly hideBug?: HideBug | undefined;
   /** Absent unless the app has `fetch`. */
@@ -165,8 +165,7 @@ export class HttpEdge implements HttpHandler {
   readonly #router: Router;
   readonly #routeNames: RouteNames | undefined;
   /** Undefined until the first live query arrives. */
-  #live: LiveHandler | undefined;
-  #loadingLive: Promise<LiveHandler> | undefined;
+  #live: LiveRequests | undefined;
 
   constructor(options: EdgeOptions) {
     this.#options = options;
@@ -184,11 +183,15 @@ export class HttpEdge implements HttpHandler {
   }
 
   handle(exchange: HttpExchange, mount?: Mount): void {
-    const { admin } = this.#options;
+    const { admin, document } = this.#options;
     const path = pathOf(exchange.url);
     const target = this.#router.find(path, exchange.url);
     if (target === undefined && mount === undefined && admin?.has(path) === true) return admin.besideServices(exchange);
-    if (this.#options.document !== undefined && this.#servesDocument(exchange, mount)) return;
+    if (document !== undefined && isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) {
+      this.#routeNames?.name(exchange, documentPath);
+      const answering = documentAnswer(exchange, this.#http, document, this.#noteAuthenticate);
+      return void answering.then((answer) => exchange.answer(answer));
+    }
     const format = answerFormat(exchange.headers);
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
     const isForUser = target !== undefined && asksForUser(exchange, target);
@@ -206,13 +209,13 @@ export class HttpEdge implements HttpHandler {
       if (!isSupported) {
         const remedy = remedyForMethod(target, kind);
         const error = new MaceKenError("MK_HTTP_METHOD", `${path} does not support ${exchange.method}`, { remedy });
-        return exchange.answer(errorAnswer(error, { ...this.#answerOptions("json"), allow: methods.join(", ") }));
+        return exchange.answer(errorAnswer(error, { allow: methods.join(", ") }));
       }
     }
     if (this.#routeNames !== undefined && target !== undefined)
       this.#routeNames.name(exchange, isPage || isForUser ? "/-/live" : this.#templateOf(target));
     const fault = mount && exchange.fault;
-    if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
+    if (fault !== undefined) return exchange.answer(refusalAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
     const why = this.#options.forwards?.() === true ? undefined : this.#options.notReady();
     const isStandbyRead = why !== undefined && this.#options.ageMs?.() !== undefined;
@@ -231,8 +234,7 @@ export class HttpEdge implements HttpHandler {
       if (refusal !== undefined) return this.#refuse(exchange, refusal, format);
     }
     const trace = this.#options.traceOf?.(exchange.headers);
-    const asking = exchange.headers[effectsHeader];
-    const effects = asking === undefined ? undefined : effectsIn(asking);
+    const effects = effectsIn(exchange.headers[effectsHeader]);
     const head: Head = { target, format, caller: undefined, isStandbyRead, trace, effects };
     if (this.#http.authenticate === undefined) return this.#message(exchange, head);
     void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
@@ -264,7 +266,7 @@ export class HttpEdge implements HttpHandler {
 
   #route(exchange: HttpExchange, mount: Mount | undefined): void {
     const fault = mount && exchange.fault;
-    if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
+    if (fault !== undefined) return exchange.answer(refusalAnswer(fault, exchange.headers), true);
     const why = this.#options.forwards?.() === true ? undefined : this.#options.notReady();
     if (why !== undefined) return this.#refuse(exchange, new MaceKenError("MK_HELD_BACK", why), "json");
     const limits = { maxBytes: this.limits.maxBodyBytes, memory: this.memory };
@@ -277,26 +279,22 @@ export class HttpEdge implements HttpHandler {
   // ---- live answers
 
   get liveFigures(): LiveFigures | undefined {
-    return this.#live?.figures;
+    return this.#live?.listeners.figures;
   }
 
   /** Ends all live streams. Their clients reconnect, and so reach the process that has the node by then. */
   endListeners(): void {
-    this.#live?.endAll();
+    this.#live?.listeners.endAll();
   }
 
-  #withLive(exchange: HttpExchange, use: (live: LiveHandler) => void): void {
+  #withLive(exchange: HttpExchange, use: (live: LiveRequests) => void): void {
     if (this.#live !== undefined) return use(this.#live);
-    this.#loadingLive ??= this.#options.loadLive!(this.#liveEdge());
-    void this.#loadingLive.then(
-      (live) => {
-        this.#live = live;
-        use(live);
+    void import("../live/live-requests.ts").then(
+      ({ LiveRequests }) => {
+        this.#live ??= new LiveRequests(this.#liveEdge());
+        use(this.#live);
       },
-      (error: unknown) => {
-        this.#loadingLive = undefined;
-        this.#refuse(exchange, error, "json");
-      },
+      (cause: unknown) => this.#refuse(exchange, filesAreGone(cause), "json"),
     );
   }
 
@@ -350,17 +348,6 @@ export class HttpEdge implements HttpHandler {
 
   isProbe(url: string): boolean {
     return this.#options.admin?.has(pathOf(url)) === true;
-  }
-
-  /** Returns false if the request is for something else. */
-  #servesDocument(exchange: HttpExchange, mount: Mount | undefined): boolean {
-    const document = this.#options.document!;
-    if (!isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) return false;
-    this.#routeNames?.name(exchange, documentPath);
-    void documentAnswer(exchange, this.#http, document, this.#noteAuthenticate).then((answer) =>
-      exchange.answer(answer),
-    );
-    return true;
   }
 
   #templateOf(route: Route): string {
@@ -476,29 +463,19 @@ export class HttpEdge implements HttpHandler {
   #answerTo(outcome: Outcome<unknown>, format: BodyFormat, isRepeatable: boolean): HttpAnswer {
     const answer = this.#outcomeAnswer(outcome, format, this.limits.maxJsonTextLength);
     if (answer.body.length < longBodyBytes || this.memory.usedBytes <= 2 * this.limits.maxUnreadBytes) return answer;
-    return errorAnswer(droppedAnswer(isRepeatable), this.#answerOptions(format));
+    return errorAnswer(droppedAnswer(isRepeatable), { format });
   }
 
   #outcomeAnswer(outcome: Outcome<unknown>, format: BodyFormat, maxTextLength?: number): HttpAnswer {
-    const options = this.#optionsFor(outcome, format);
-    const hidden = outcome.error instanceof MaceKenError ? this.#options.hideBug?.(outcome.error) : undefined;
-    return hidden === undefined ? outcomeAnswer(outcome, options, maxTextLength) : errorAnswer(hidden, options);
+    if (outcome.ok) return outcomeAnswer(outcome, { format, maxDepth: this.limits.maxDepth }, maxTextLength);
+    const { error } = outcome;
+    if (!(error instanceof MaceKenError)) return errorAnswer(error, { format, chosen: this.#statusOf(error) });
+    // The turn may have found that a GET is for a message that writes.
+    const allow = error.code === "MK_HTTP_METHOD" ? "POST" : undefined;
+    return errorAnswer(this.#options.hideBug?.(error) ?? error, { format, allow });
   }
 
   readonly #acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, this.limits.maxDepth);
-
-  #optionsFor(outcome: Outcome<unknown>, format: BodyFormat): AnswerOptions {
-    if (outcome.ok) return this.#answerOptions(format);
-    // The turn has found that a GET is for a message that writes.
-    if (outcome.error instanceof MaceKenError && outcome.error.code === "MK_HTTP_METHOD")
-      return { ...this.#answerOptions(format), allow: "POST" };
-    const chosen = this.#statusOf(outcome.error);
-    return chosen === undefined ? this.#answerOptions(format) : { ...this.#answerOptions(format), chosen };
-  }
-
-  #answerOptions(format: BodyFormat): AnswerOptions {
-    return { format, maxDepth: this.limits.maxDepth };
-  }
 
   #refuse(exchange: HttpExchange, error: unknown, format: BodyFormat, isRepeated = mayRepeat(exchange.headers)): void {
     exchange.answer(this.#refusal(error, format, isRepeated));
@@ -512,7 +489,7 @@ export class HttpEdge implements HttpHandler {
     // Any other error is a bug in MaceKen, and must end the node and not only this request.
     if (!(error instanceof MaceKenError)) throw error;
     const status = refusalStatusOf(error);
-    return this.#counted(errorAnswer(error, { ...this.#answerOptions(format), status, isRepeated }));
+    return this.#counted(errorAnswer(error, { format, status, isRepeated }));
   }
 
   #counted(answer: HttpAnswer): HttpAnswer {

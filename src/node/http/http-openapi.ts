@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { openApiOptionsOf, type HttpOptions } from "../../service/http-options.ts";
 import { identify } from "./authenticate.ts";
-import { errorAnswer, faultAnswer } from "./http-answer.ts";
+import { errorAnswer, refusalAnswer } from "./http-answer.ts";
 import type { HttpAnswer, HttpExchange } from "./http-exchange.ts";
 import { pathOf } from "./http-request.ts";
 
@@ -33,15 +33,14 @@ export async function documentAnswer(
   text: (server: string) => string,
   onNote: (note: Note) => void,
 ): Promise<HttpAnswer> {
-  const format = { format: "json", maxDepth: 0 } as const;
-  if (exchange.fault !== undefined) return faultAnswer(exchange.fault, exchange.headers);
+  if (exchange.fault !== undefined) return refusalAnswer(exchange.fault, exchange.headers);
   const { head, native } = exchange;
   if (http.authenticate !== undefined && openApiOptionsOf(http)?.public !== true) {
     const url = `${head.origin}${http.basePath ?? ""}${documentPath}`;
     const makeRequest = (): Request => new Request(url, { method: head.method, headers: head.headers });
     const asked = Object.defineProperty({ service: "", message: documentName }, "native", { value: native });
     const found = await identify(makeRequest, asked, http.authenticate, onNote);
-    if (!("caller" in found)) return found.refusal ?? errorAnswer(found.error, format);
+    if (!("caller" in found)) return found.refusal ?? errorAnswer(found.error);
   }
   // A framework or a proxy may have removed the path of the mount. The server URL "." is relative to the document, so
   // it is right in any case.
@@ -50,6 +49,6 @@ export async function documentAnswer(
     return { status: 200, headers, body: text(/^(?:\/[\w.~%-]+)+$/.test(prefix) ? prefix : ".") };
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
-    return errorAnswer(error, format);
+    return errorAnswer(error);
   }
 }

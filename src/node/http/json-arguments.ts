@@ -16,7 +16,9 @@ export function parseArguments(body: Buffer, maxDepth: number, what = "the body"
   // Without this check, bad bytes would silently become U+FFFD.
   if (!isUtf8(body)) throw bad(`${what} is not UTF-8`);
   if (body.length > maxDepth) refuseDepth(body, maxDepth, what);
-  return parseText(body.toString("utf8", hasByteOrderMark(body) ? byteOrderMarkBytes : 0), what);
+  // Some editors and programs write a byte order mark at the start; a reader may skip it (RFC 8259, section 8.1).
+  const hasMark = body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf;
+  return parseText(body.toString("utf8", hasMark ? 3 : 0), what);
 }
 
 /** Parses text that is too short to exceed the limit of depth. Errors: those of `parseArguments`. */
@@ -56,15 +58,6 @@ function refuseChanged(value: unknown, path: readonly (string | number)[], maxDe
     refuseChanged(part, [...path, Array.isArray(value) ? Number(key) : key], maxDepth);
 }
 
-/**
- * Some editors and programs write a byte order mark at the start of UTF-8; a reader may skip it (RFC 8259, section
- * 8.1).
- */
-function hasByteOrderMark(body: Buffer): boolean {
-  return body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf;
-}
-
-const byteOrderMarkBytes = 3;
 const maxShownLength = 50;
 
 function wouldChange({ text, value, path: [argument, ...path] }: ChangedNumber): MaceKenError {
@@ -142,6 +135,7 @@ export interface ChangedNumber {
 
 /** Only numbers with 16 digits or with an exponent of three digits can change, and most texts have neither. */
 const suspicious = /[\d.]{16}|\d[eE][-+]?\d{3}/;
+const numberToken = /[-\d][-+.\deE]*/y;
 
 /**
  * The first number in valid JSON that would arrive as a different one, because a double has only about 16 digits and a
@@ -183,8 +177,9 @@ export function findChangedNumber(json: string): ChangedNumber | undefined {
         break;
       }
       default: {
-        const end = endOfNumber(json, at);
-        if (end === at) break;
+        numberToken.lastIndex = at;
+        if (!numberToken.test(json)) break;
+        const end = numberToken.lastIndex;
         const text = json.slice(at, end);
         if (suspicious.test(text) && isChanged(text)) return { text, value: Number(text), path: path.map(keyOf) };
         at = end - 1;
@@ -205,19 +200,6 @@ function endOfString(json: string, from: number): number {
     while (json.charCodeAt(end - 1 - backslashes) === 0x5c) backslashes++;
     if (backslashes % 2 === 0) return end;
   }
-}
-
-/** The position behind the number; `from` itself if no number begins there (blanks, colons, words). */
-function endOfNumber(json: string, from: number): number {
-  const first = json.charCodeAt(from);
-  if (!isDigit(first) && first !== 0x2d) return from;
-  let end = from + 1;
-  while (isDigit(json.charCodeAt(end)) || ".eE+-".includes(json.charAt(end) || " ")) end++;
-  return end;
-}
-
-function isDigit(unit: number): boolean {
-  return unit >= 0x30 && unit <= 0x39;
 }
 
 /**

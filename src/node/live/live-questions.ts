@@ -13,18 +13,18 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
-import type { LiveNode } from "../http/http-live.ts";
+import type { LiveEdge } from "../http/http-live.ts";
 import { estimateJsonLength } from "../http/http-answer.ts";
 import { defaultHttpLimits } from "../http/http-limits.ts";
 import { statusOf } from "../http/http-errors.ts";
 import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protocol.ts";
 import type { Target } from "../http/http-request.ts";
 import { FieldCache } from "./field-cache.ts";
-import { liveAnswer, outageOf, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
-import type { LiveMemory } from "./live-memory.ts";
+import { liveAnswer, outageOf, type LiveAnswer } from "./live-answer.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
 import { LinkedMap } from "../../base/collections/linked-map.ts";
 import { ChurnMap } from "../../base/collections/churn-map.ts";
+import type { BodyMemory } from "../http/http-body.ts";
 
 const slowMs = 20;
 /** For so long after a slow run, new queries for the same message and owner count as slow. */
@@ -109,15 +109,9 @@ export interface QuestionRun {
   tookMs: number;
 }
 
-export interface QuestionsOptions {
-  readonly node: LiveNode;
-  readonly answerOf: AnswerOf;
-  readonly memory: LiveMemory;
-  readonly labelOf: (service: string) => string;
-  readonly ownerOf: (service: string) => string;
-  /** Whether waiting may not help a refused query, because this is a standby and does not read lists. */
-  needsOwner(): boolean;
-  onNote(note: Note): void;
+export interface QuestionsOptions extends LiveEdge {
+  /** The share of live queries in the edge's memory. */
+  readonly memory: BodyMemory;
 }
 
 export class LiveQuestions {
@@ -386,7 +380,8 @@ export class LiveQuestions {
     asked.read!.cancel();
     this.#refused.add(asked);
     asked.refusedSinceMs ??= performance.now();
-    const needsOwner = this.#options.needsOwner();
+    // Waiting may not help, because a standby does not read lists.
+    const needsOwner = this.#options.hasLists && this.#options.isStandby();
     if (!needsOwner && performance.now() - asked.refusedSinceMs < outageAfterMs) return;
     for (const each of servedBy(asked)) {
       this.setOutage(each, error);
@@ -454,8 +449,7 @@ export class LiveQuestions {
     // A single slow run may be due to garbage collection.
     if (question.slowRuns < 2) return;
     this.#markSlow(question, 0, this.slow);
-    const note = this.#slowNotes.get(name) ?? rareNotes(this.#options.onNote, { maxIntervalMs: 3_600_000 });
-    this.#slowNotes.set(name, note);
+    const note = this.#slowNotes.getOrInsert(name, rareNotes(this.#options.onNote, { maxIntervalMs: 3_600_000 }));
     const ms = Math.round(tookMs);
     note({
       level: "warn",

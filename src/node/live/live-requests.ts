@@ -5,18 +5,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError, releaseTooOld } from "../../base/error.ts";
-import type { LiveFigures } from "../../observe/state/metrics.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { Identified } from "../http/authenticate.ts";
 import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
-import {
-  lastEventId,
-  orComeAgain,
-  ticketType,
-  type Identify,
-  type LiveEdge,
-  type LiveHandler,
-} from "../http/http-live.ts";
+import { lastEventId, orComeAgain, ticketType, type Identify, type LiveEdge } from "../http/http-live.ts";
 import { pathOf, queriedArguments, type Target } from "../http/http-request.ts";
 import { withUserTag } from "../http/page-users.ts";
 import type { NamedService } from "../http/router.ts";
@@ -35,25 +27,18 @@ interface PageQuestion extends Target {
   readonly version: string | undefined;
 }
 
-export class LiveRequests implements LiveHandler {
+export class LiveRequests {
+  readonly listeners: Listeners;
   readonly #edge: LiveEdge;
-  readonly #listeners: Listeners;
   readonly #tickets: Tickets;
 
   constructor(edge: LiveEdge) {
     this.#edge = edge;
-    this.#listeners = new Listeners(edge);
+    this.listeners = new Listeners(edge);
     this.#tickets = new Tickets(edge.node);
   }
 
-  get figures(): LiveFigures {
-    return this.#listeners.figures;
-  }
-
-  endAll(): void {
-    this.#listeners.endAll();
-  }
-
+  /** Handles the request for one live query or its ticket, whose caller is already authenticated. */
   question(exchange: HttpExchange, target: Target, caller: Caller | undefined, identify: Identify | undefined): void {
     const { service, method } = target;
     const giveTicket = (args: readonly unknown[]): void => {
@@ -76,6 +61,7 @@ export class LiveRequests implements LiveHandler {
     }
   }
 
+  /** `identify` is undefined if the app does not authenticate. */
   page(exchange: HttpExchange, identify: Identify | undefined): void {
     const edge = this.#edge;
     const query = new URLSearchParams(exchange.url.split("?")[1]);
@@ -149,8 +135,8 @@ export class LiveRequests implements LiveHandler {
   #begin(exchange: HttpExchange, request: ListenRequest): void {
     const known = Number.isSafeInteger(request.turn) && request.turn > 0 ? request.turn : 0;
     if (this.#edge.node.parts !== undefined)
-      this.#listeners.add(exchange, { ...request, turn: 0, shownTurn: known || 1 });
-    else this.#listeners.add(exchange, { ...request, turn: this.#edge.isStandby() ? known : 0 });
+      this.listeners.add(exchange, { ...request, turn: 0, shownTurn: known || 1 });
+    else this.listeners.add(exchange, { ...request, turn: this.#edge.isStandby() ? known : 0 });
   }
 }
 

@@ -12,7 +12,7 @@ import type { OwnedLog } from "../../database/owned-log.ts";
 import type { PartProcess } from "../../driver/parts/part-contact.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { partDirectory } from "../discovery/parts-directory.ts";
-import { exchangeViews, type OwnerRow, type OwnersAndViews, type PublishedView } from "../discovery/views-table.ts";
+import { exchangeViews, type OwnersAndViews, type PublishedView } from "../discovery/views-table.ts";
 import type { Evidence } from "./diagnosis.ts";
 import { whatStopped } from "../../system/processes.ts";
 
@@ -84,7 +84,7 @@ export function ownersInDatabase(log: OwnedLog, part: NodePart): FindOwners {
         const hasLease = row.sign !== rowBefore.sign;
         owners.set(index, {
           name: `process ${row.pid} on ${row.host}`,
-          state: hasLease ? "runs" : stateWithoutLease(row, isLocal),
+          state: hasLease ? "runs" : isLocal && whatStopped(row.pid) !== undefined ? "suspended" : "lost",
           wasMet,
           missesUs: now.views === undefined ? undefined : misses(now.views.get(name), wasMet),
           isLocal,
@@ -102,8 +102,4 @@ export function ownersInDatabase(log: OwnedLog, part: NodePart): FindOwners {
     if (view === undefined) return false;
     return wasMet ? view.suspects.includes(part.index) : view.missing.some((each) => each.part === part.index);
   }
-}
-
-function stateWithoutLease({ pid }: OwnerRow, isLocal: boolean): "suspended" | "lost" {
-  return isLocal && whatStopped(pid) !== undefined ? "suspended" : "lost";
 }

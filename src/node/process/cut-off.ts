@@ -18,10 +18,6 @@ export type CutOff = { readonly [Name in keyof typeof names]?: number | undefine
 export const afterMoveRemedy: string =
   "With `startNode`, end your streams, intervals and connections in `onMoved`, and raise `takeOverGraceMs` if work needs longer.";
 
-export function hasAny(counts: CutOff): boolean {
-  return Object.values(counts).some(Boolean);
-}
-
 /** Notes nothing if all counts are 0. */
 export function noteCutOff(onNote: (note: Note) => void, counts: CutOff, remedy: string = afterMoveRemedy): void {
   const found = Object.entries(counts).filter(([, count]) => Boolean(count));

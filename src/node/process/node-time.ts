@@ -29,8 +29,26 @@ export const nodeScheduler: Scheduler = {
   pause: (delayMs, action) => void setTimeout(action, delayMs),
 };
 
-/** Waits until `isDone`, but at most for `maxMs`. */
-export async function waitUntil(isDone: () => boolean | Promise<boolean>, maxMs: number, everyMs = 5): Promise<void> {
+/** Waits until `isDone`, but at most for `maxMs`. With `ref: false`, the wait does not keep the process alive. */
+export async function waitUntil(
+  isDone: () => boolean | Promise<boolean>,
+  maxMs: number,
+  everyMs = 5,
+  { ref = true } = {},
+): Promise<void> {
   const untilMs = performance.now() + maxMs;
-  while (!(await isDone()) && performance.now() < untilMs) await delay(everyMs);
+  while (!(await isDone()) && performance.now() < untilMs) await delay(everyMs, undefined, { ref });
+}
+
+/** A pause that an event can end early. It has one waiter at a time. */
+export class Pause {
+  end = (): void => {};
+
+  async for(ms: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(resolve, ms);
+    this.end = resolve;
+    await promise;
+    clearTimeout(timer);
+  }
 }

@@ -123,11 +123,6 @@ export class LazyHttp {
       missing: (route) => messages.whyMissing(route),
       metrics: own.metrics,
       metricsOfParts: whole && (async () => ({ contentType, body: await whole.metrics() })),
-      loadLive: (edge) =>
-        import("../live/live-requests.ts").then(
-          ({ LiveRequests }) => new LiveRequests(edge),
-          (cause: unknown) => Promise.reject(filesAreGone(cause)),
-        ),
       ask: (question) => (whole === undefined ? own.ask(question) : whole.answer(question)),
     });
     return http;

@@ -31,6 +31,7 @@ import { randomUint32 } from "../process/random-name.ts";
 import { trimCrashNote } from "../process/crash-note-file.ts";
 import { countKept, keptCopies } from "../../observe/kept-copies.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
+import { waitUntil } from "../process/node-time.ts";
 
 /** An archive needs some seconds to read the old files. One that is down is not waited for. */
 const removalTimeoutMs = 60_000;
@@ -90,10 +91,8 @@ export async function purgeRunning(
       ...unneeded.filter(({ name }) => disk.kind(pathIn(directory, name)) !== null),
     ].map(({ name }) => name);
   };
-  for (let waitedMs = 0; waitedMs < removalTimeoutMs && withLogErrors(oldFiles).length > 0; waitedMs += pollMs) {
-    if (log()?.archive?.trouble) break;
-    await delay(pollMs, undefined, { ref: false });
-  }
+  const isOver = (): boolean => withLogErrors(oldFiles).length === 0 || Boolean(log()?.archive?.trouble);
+  await waitUntil(isOver, removalTimeoutMs, pollMs, { ref: false });
   const remaining = withLogErrors(oldFiles);
   // A database learns of removals only with the next sync, which an idle node never asks for.
   const failure = await new Promise<Error | null>((resolve) => disk.syncDirectory(directory, resolve));
@@ -109,8 +108,7 @@ async function awaitDelivery(kernel: KernelView): Promise<void> {
   const outboxes = [...kernel.channels.outboxes()].filter(({ peer }) => isOwnPart(kernel, peer));
   const sent = outboxes.map((outbox) => outbox.sent);
   const isDelivered = (): boolean => outboxes.every(({ acknowledged }, at) => acknowledged >= sent[at]!);
-  for (let waitedMs = 0; waitedMs < deliveryTimeoutMs && !isDelivered(); waitedMs += pollMs)
-    await delay(pollMs, undefined, { ref: false });
+  await waitUntil(isDelivered, deliveryTimeoutMs, pollMs, { ref: false });
 }
 
 /** By itself, the node looks for expired answers only once a minute. */

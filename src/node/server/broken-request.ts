@@ -21,15 +21,7 @@ type Refusal = readonly [status: number, phrase: string, message: string, remedy
 const methodStart = /^[A-Z]+ /;
 const requestLine = /^[!#$%&'*+.^`|~\w-]+ [!-~]+ HTTP\/1\.[01]\r?$/;
 
-export function answerTo(error: ClientError): string {
-  return rawError(refusalOf(error));
-}
-
-export function answerToConnect(): string {
-  return rawError([501, "Not Implemented", "the node is no proxy"]);
-}
-
-function refusalOf(error: ClientError): Refusal {
+export function refusalOfParser(error: ClientError): Refusal {
   switch (error.code) {
     case "HPE_HEADER_OVERFLOW":
       return methodStart.test(lineOf(error))
@@ -62,7 +54,7 @@ function lineOf({ rawPacket, bytesParsed = 0 }: ClientError): string {
   return text.slice(begin, end < 0 ? undefined : end);
 }
 
-function rawError([status, phrase, message, remedy]: Refusal): string {
+export function rawError([status, phrase, message, remedy]: Refusal): string {
   const body = errorBody(new MaceKenError("MK_HTTP_BAD_REQUEST", message, remedy === undefined ? {} : { remedy }));
   const date = new Date(wallMs()).toUTCString();
   return `HTTP/1.1 ${status} ${phrase}\r\ncontent-type: application/json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nDate: ${date}\r\nConnection: close\r\n\r\n${body}`;

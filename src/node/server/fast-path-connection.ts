@@ -9,7 +9,7 @@ import { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { clearInterval, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
-import { admitPiece, type BodyLimits, type ConnectionShare } from "../http/http-body.ts";
+import { admitPiece, type BodyLimits, type BodyMemory } from "../http/http-body.ts";
 import {
   longBodyBytes,
   type AnswerStream,
@@ -77,12 +77,9 @@ export class FastPathConnections {
       socket.once("close", () => this.#open.delete(socket));
     });
     // The check waits for one round, so that data which came during a long turn are read first.
-    const timer = setInterval(() => void setImmediate(() => this.#check()), this.checkMs).unref();
+    const check = (): void => this.#open.forEach((connection) => connection.check());
+    const timer = setInterval(() => void setImmediate(check), this.checkMs).unref();
     server.once("close", () => clearInterval(timer));
-  }
-
-  #check(): void {
-    for (const connection of this.#open.values()) connection.check();
   }
 
   get(socket: Socket): FastPathConnection | undefined {
@@ -156,7 +153,7 @@ class FastPathConnection implements HttpExchange {
   readonly method = "POST";
   readonly #socket: Socket;
   readonly #all: FastPathConnections;
-  readonly #share: ConnectionShare;
+  readonly #share: BodyMemory;
   /** The current request, until its body has been read. */
   #request: FastPathRequest | undefined;
   #bodyBytes = 0;

@@ -64,13 +64,9 @@ function schemeOf(socket: object): string {
   return "encrypted" in socket ? "https" : "http";
 }
 
-function isHttp2({ headers }: CheckedHead): boolean {
-  return headers[":method"] !== undefined;
-}
-
-function faultOfVersion(request: CheckedHead): HeadFault | undefined {
-  const { httpVersion } = request;
-  if (httpVersion === "1.1" || httpVersion === "1.0" || isHttp2(request)) return undefined;
+function faultOfVersion({ httpVersion, headers }: CheckedHead): HeadFault | undefined {
+  const isHttp2 = headers[":method"] !== undefined;
+  if (httpVersion === "1.1" || httpVersion === "1.0" || isHttp2) return undefined;
   return fault(505, `HTTP/${httpVersion} is not supported here`, "Use HTTP/1.1.");
 }
 

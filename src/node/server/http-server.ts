@@ -2,16 +2,16 @@
  * A server of `node:http` for a node: addresses, connections, time limits, and requests that are not valid HTTP. What the
  * requests mean is decided by its handler (http-edge.ts, http-admin.ts). Limits are in http-limits.ts.
  */
+import { once } from "node:events";
 import type { IncomingMessage, ServerResponse, Server } from "node:http";
 import { type ListenOptions, Server as NetServer, type AddressInfo, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { maxTimerMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../base/timers-node.ts";
-import { listenAtAll } from "../../transport/listen.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { answerTo, answerToConnect, lateCode, type ClientError } from "./broken-request.ts";
-import { errorAnswer, faultAnswer } from "../http/http-answer.ts";
+import { lateCode, type ClientError, rawError, refusalOfParser } from "./broken-request.ts";
+import { refusalAnswer } from "../http/http-answer.ts";
 import type { BodyMemory } from "../http/http-body.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { faultOf } from "./http-head.ts";
@@ -24,7 +24,6 @@ import {
   listenWithoutPort,
   type SocketHandle,
 } from "./socket-internals.ts";
-import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { FastPathConnections } from "./fast-path-connection.ts";
 import { whenAnswerable } from "./server-events.ts";
@@ -41,23 +40,6 @@ const closeListener = NetServer.prototype.close;
 const errorLingerMs = 500;
 /** Looking for idle connections takes a tenth of a millisecond, and connections can arrive faster than that. */
 const makeRoomEveryMs = 50;
-
-/**
- * Port 0 takes a free port. `onRefused` is called for each address of the host that another process uses, if another
- * address could be bound. `isShared` says that workers of node:cluster share the port. Errors: MK_ADDRESS_IN_USE,
- * MK_LISTEN_FAILED.
- */
-export async function startHttpServer(
-  handler: HttpHandler,
-  options: HttpServerOptions & HostPort & { onRefused?(error: MaceKenError): void; readonly isShared?: boolean },
-): Promise<HttpServer> {
-  const server = new HttpServer(handler, options);
-  const { refused } = await listenAtAll(options, (at) =>
-    server.listen({ ...at, exclusive: options.isShared !== true }),
-  );
-  for (const error of refused) options.onRefused?.(error);
-  return server;
-}
 
 export class HttpServer {
   /** How many connections were still in use when the time of `give` or `close` was over. */
@@ -108,7 +90,7 @@ export class HttpServer {
     await this.#listen((server) => listenWithoutPort(server, address));
   }
 
-  #listen(begin: (server: Server) => void): Promise<number> {
+  async #listen(begin: (server: Server) => void): Promise<number> {
     const server = this.#makeServer();
     const fastPath = new FastPathConnections(server, {
       handler: this.#handler,
@@ -117,20 +99,16 @@ export class HttpServer {
       onSilent: (socket) => this.#clientError(Object.assign(new Error(), { code: lateCode }), socket),
     });
     const open = this.#watchConnections(server, fastPath);
-    return new Promise((resolve, reject) => {
-      server.once("error", reject);
-      server.once("listening", () => {
-        // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost, and not the
-        // node.
-        server.off("error", reject).on("error", () => {});
-        this.#servers.push(server);
-        this.#fastPaths.push(fastPath);
-        const withoutRequest = (): Socket[] => [...fastPath.withoutRequest(), ...idleConnections(server, open)];
-        this.#paused.push(new PausedConnections(server, open, withoutRequest));
-        resolve((server.address() as AddressInfo).port);
-      });
-      begin(server);
-    });
+    const listening = once(server, "listening");
+    begin(server);
+    await listening;
+    // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost, and not the node.
+    server.on("error", () => {});
+    this.#servers.push(server);
+    this.#fastPaths.push(fastPath);
+    const withoutRequest = (): Socket[] => [...fastPath.withoutRequest(), ...idleConnections(server, open)];
+    this.#paused.push(new PausedConnections(server, open, withoutRequest));
+    return (server.address() as AddressInfo).port;
   }
 
   /** Tracks the server's connections, and returns the set of open ones. */
@@ -188,7 +166,9 @@ export class HttpServer {
     server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) =>
       this.#request(request, response),
     );
-    server.on("connect", (_: IncomingMessage, socket: Socket) => this.#end(socket, answerToConnect()));
+    server.on("connect", (_: IncomingMessage, socket: Socket) =>
+      this.#end(socket, rawError([501, "Not Implemented", "the node is no proxy"])),
+    );
     server.on("clientError", (error: ClientError, socket: Socket) => {
       if (error.code === lateCode) this.#isLate(error, socket);
       else this.#clientError(error, socket);
@@ -224,7 +204,8 @@ export class HttpServer {
       this.cutRequests = this.#connections;
       for (const server of this.#servers) server.closeAllConnections();
     }, graceMs);
-    await Promise.all(this.#servers.map(closeServer));
+    // `close` also closes the idle connections.
+    await Promise.all(this.#servers.map((server) => new Promise((closed) => server.close(closed))));
     clearTimeout(timer);
   }
 
@@ -316,7 +297,7 @@ export class HttpServer {
     if (fault !== undefined) {
       this.#failedSockets.add(socket);
       const exchange = new NodeExchange(request, response, this.#exchanges);
-      return exchange.answer(faultAnswer(fault, request.headers), true);
+      return exchange.answer(refusalAnswer(fault, request.headers), true);
     }
     const isHere =
       this.#successor === undefined || (this.#isForwarding && this.#handler.isProbe?.(request.url!) === true);
@@ -333,8 +314,7 @@ export class HttpServer {
     if (request.url === "*") return exchange.answer({ status: 200, headers: ["allow", allMethods], body: "" });
     if (request.method !== "POST" || !this.#exchanges.isClosing) return this.#handler.handle(exchange);
     const error = new MaceKenError("MK_HELD_BACK", "the node is stopping");
-    const { headers } = request;
-    exchange.answer(errorAnswer(error, { format: answerFormat(headers), maxDepth: 0, isRepeated: mayRepeat(headers) }));
+    exchange.answer(refusalAnswer({ error }, request.headers));
   }
 
   /**
@@ -370,7 +350,7 @@ export class HttpServer {
     if (this.#failedSockets.has(socket)) return;
     this.#failedSockets.add(socket);
     if (error.code === "ECONNRESET") socket.destroy();
-    else this.#end(socket, answerTo(error));
+    else this.#end(socket, rawError(refusalOfParser(error)));
   }
 
   /** Ends the connection, with this as the last answer. */
@@ -391,13 +371,6 @@ export class HttpServer {
     const latest = this.#latest.get(socket);
     return latest !== undefined && !latest.writableEnded && (latest.req.complete || latest.socket === null);
   }
-}
-
-function closeServer(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve());
-    server.closeIdleConnections();
-  });
 }
 
 /** Headers that are about one connection only. */

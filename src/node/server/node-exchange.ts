@@ -6,14 +6,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
-import {
-  discardBody,
-  isTooLarge,
-  readBody,
-  type BodyLimits,
-  type BodyMemory,
-  type ConnectionShare,
-} from "../http/http-body.ts";
+import { discardBody, isTooLarge, readBody, type BodyLimits, type BodyMemory } from "../http/http-body.ts";
 import {
   headersOf,
   longBodyBytes,
@@ -54,7 +47,7 @@ export class NodeExchange implements HttpExchange {
   readonly #response: ServerResponse;
   readonly #options: ExchangeOptions;
   /** The body's memory counts until the answer. The body itself must not be kept so long: that costs a fifth of a turn. */
-  #share: ConnectionShare | undefined;
+  #share: BodyMemory | undefined;
   #bodyBytes = 0;
 
   constructor(request: IncomingMessage, response: ServerResponse, options: ExchangeOptions, awaitsContinue = false) {

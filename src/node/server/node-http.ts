@@ -12,12 +12,13 @@ import { isDev, type AdminAccess } from "../http/admin-access.ts";
 import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
 import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
-import { startHttpServer, HttpServer } from "./http-server.ts";
+import { HttpServer } from "./http-server.ts";
 import type { SendConnection } from "./paused-connections.ts";
 import type { ProgramServer } from "./program-server.ts";
 import { parentAt, type ParentPorts } from "./parent-ports.ts";
 import type { SocketHandle } from "./socket-internals.ts";
 import { MountedExchange, type FrameworkRequest, type FrameworkResponse } from "./mounted-exchange.ts";
+import { listenAtAll } from "../../transport/listen.ts";
 
 export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOptions {
   /** Who may use the dashboard on the port for operators; undefined if there is no such port. */
@@ -26,6 +27,7 @@ export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOption
   readonly keepAlive?: KeepAlive;
   /** Takes the place of the node's own server for the services. */
   readonly programServer?: ProgramServer | undefined;
+  /** Called for each address of a host that another process uses, if another address could be bound. */
   onRefused(error: MaceKenError): void;
 }
 
@@ -50,45 +52,37 @@ export class NodeHttp {
     this.#edge = new HttpEdge({ ...options, admin: hasProbes ? this.#admin : undefined });
   }
 
-  /** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
+  /** Port 0 takes a free port. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
   async listen(at: HostPort, to: HttpPort): Promise<HostPort> {
-    const server = await this.#bind(at, to);
+    const server = this.#serverFor(to);
+    const parent = parentAt(at, to);
+    if (server instanceof HttpServer && parent !== undefined) {
+      await server.listenUnbound(parent.addresses[to]!);
+      this.#parent = parent;
+      parent.served(this);
+    } else if (server instanceof HttpServer || !server.isBound) {
+      // The parts of a node may be workers of node:cluster, which share the port.
+      const exclusive = this.#options.live?.parts === undefined;
+      const { refused } = await listenAtAll(at, (each) => server.listen({ ...each, exclusive }));
+      for (const error of refused) this.#options.onRefused(error);
+    }
     this.#servers.set(to, server);
     return server.address;
   }
 
-  #bind(at: HostPort, to: HttpPort): Promise<HttpServer | ProgramServer> {
-    const { limits, memory } = this.#edge;
-    const { onRefused, live } = this.#options;
-    const isShared = live?.parts !== undefined;
-    const programServer = this.#programServerAt(to);
-    if (programServer !== undefined) return programServer.bind(at, isShared, onRefused);
-    const parent = parentAt(at, to);
-    if (parent !== undefined) return this.#listenThrough(parent, to);
-    return startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused, isShared });
-  }
-
-  #programServerAt(port: HttpPort): ProgramServer | undefined {
-    return port === "services" ? this.#options.programServer : undefined;
-  }
-
-  async #listenThrough(parent: ParentPorts, to: HttpPort): Promise<HttpServer> {
-    const server = new HttpServer(this.#handler(to), this.#edge);
-    await server.listenUnbound(parent.addresses[to]!);
-    this.#parent = parent;
-    parent.served(this);
-    return server;
-  }
-
-  #handler(of: HttpPort): HttpHandler {
-    if (of === "services") return this.#edge;
-    const { access = "closed" } = this.#options;
-    return { handle: (exchange) => this.#admin.handle(exchange, access), isProbe: (url) => this.#admin.isProbe(url) };
+  #serverFor(port: HttpPort): HttpServer | ProgramServer {
+    const { programServer, access = "closed" } = this.#options;
+    if (port === "services") return programServer ?? new HttpServer(this.#edge, this.#edge);
+    const admin = this.#admin;
+    return new HttpServer(
+      { handle: (exchange) => admin.handle(exchange, access), isProbe: (url) => admin.isProbe(url) },
+      this.#edge,
+    );
   }
 
   /** Listens with the sockets that another process has passed on. */
   async continue(to: HttpPort, listeners: readonly SocketHandle[]): Promise<void> {
-    const server = this.#programServerAt(to) ?? new HttpServer(this.#handler(to), this.#edge);
+    const server = this.#serverFor(to);
     for (const listener of listeners) await server.listen(listener);
     this.#servers.set(to, server);
   }

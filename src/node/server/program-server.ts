@@ -7,10 +7,8 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { type AddressInfo, type ListenOptions, Server as NetServer, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { maxTimerMs } from "../../base/duration.ts";
-import type { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, delay, setImmediate, setTimeout } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { listenAtAll } from "../../transport/listen.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { waitUntil } from "../process/node-time.ts";
 import { countOpenResources, type OpenResources } from "../process/open-resources.ts";
@@ -96,16 +94,13 @@ export class ProgramServer {
 
   // ---- the start
 
-  get address(): HostPort {
-    return this.#address!;
+  /** Whether an earlier start of the node has bound the port. */
+  get isBound(): boolean {
+    return this.#address !== undefined;
   }
 
-  /** Binds the port, unless an earlier start of the node has done so. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
-  async bind(address: HostPort, isShared: boolean, onRefused: (error: MaceKenError) => void): Promise<this> {
-    if (this.#address !== undefined) return this;
-    const { refused } = await listenAtAll(address, (at) => this.listen({ ...at, exclusive: !isShared }));
-    for (const error of refused) onRefused(error);
-    return this;
+  get address(): HostPort {
+    return this.#address!;
   }
 
   /** Listens at one more address, or with a listener that another process has given. Resolves with the port. */

@@ -5,11 +5,11 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { AdminPages } from "../http/http-admin.ts";
-import { errorAnswer } from "../http/http-answer.ts";
+import { refusalAnswer } from "../http/http-answer.ts";
 import { BodyMemory } from "../http/http-body.ts";
 import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
 import { defaultHttpLimits } from "../http/http-limits.ts";
-import { answerFormat, mayRepeat, pathOf } from "../http/http-request.ts";
+import { pathOf } from "../http/http-request.ts";
 import { HttpServer } from "./http-server.ts";
 import type { HttpPort } from "./node-http.ts";
 import type { SocketHandle } from "./socket-internals.ts";
@@ -38,7 +38,7 @@ export async function refusingServer(
     const { url, headers } = exchange;
     const isDashboard = port === "operators" && pathOf(url) === "/";
     if (isProbe(url) || isDashboard) return probes.answer(pathOf(url), exchange);
-    return errorAnswer(refusal(), { format: answerFormat(headers), maxDepth: 0, isRepeated: mayRepeat(headers) });
+    return refusalAnswer({ error: refusal() }, headers);
   };
   const memory = new BodyMemory(defaultHttpLimits.maxBodiesBytes);
   const serverFor = async (port: HttpPort): Promise<HttpServer> => {

@@ -1,12 +1,6 @@
 /** Tells a node's operator which threads are missing (system/threads.ts), and what the node does without them. */
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import {
-  forgetThreadsOf,
-  type ThreadFailure,
-  threadFailures,
-  type ThreadName,
-  watchThreads,
-} from "../../system/threads.ts";
+import { type ThreadFailure, threadFailures, type ThreadName, watchThreads } from "../../system/threads.ts";
 
 /** An entry of `missingThreads` in the answer to `status`. */
 export interface MissingThread {
@@ -29,21 +23,11 @@ const consequences: Readonly<Record<ThreadName, string>> = {
 const remedy =
   "If a file is missing, install maceken again, or keep it out of the program's bundle. If the system refuses the thread, raise its limit: ulimit -u, TasksMax= of the unit, the container's limit. Then restart the node.";
 
-export class ThreadNotes {
-  /** Undefined until the node has opened its storage. */
-  directory: string | undefined;
-  readonly #stopWatching: () => void;
-
-  constructor(onNote: (note: Note) => void) {
-    this.#stopWatching = watchThreads((failure) => {
-      if (concerns(failure, this.directory)) onNote(noteOf(failure));
-    });
-  }
-
-  stop(): void {
-    this.#stopWatching();
-    if (this.directory !== undefined) forgetThreadsOf(this.directory);
-  }
+/** Notes the failures of threads until the returned function is called. `directory` is undefined until the node has opened its storage. */
+export function noteMissingThreads(onNote: (note: Note) => void, directory: () => string | undefined): () => void {
+  return watchThreads((failure) => {
+    if (concerns(failure, directory())) onNote(noteOf(failure));
+  });
 }
 
 /** The field is absent if no thread is missing. */

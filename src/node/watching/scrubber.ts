@@ -7,21 +7,14 @@ import { join } from "node:path";
 import type { MaceKenError } from "../../base/error.ts";
 import type { SortedFileId } from "../../base/sorted-files.ts";
 import { delay } from "../../base/timers-node.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { sortedName } from "../../log/disk/file-names.ts";
 import { sortedCheckSteps, windowsOf } from "../../log/reading/sorted-damage.ts";
 import { damagedSortedFile, missingSortedFile } from "../../log/sorted/file-format.ts";
+import type { RunningNode } from "../running/running-node.ts";
 
-export interface ScrubberPorts {
-  readonly directory: string;
-  /** The files that the state lists. */
-  listed(): readonly SortedFileId[];
-  /** Gets the first damage of each listed file, by its number. */
-  readonly damaged: Map<number, MaceKenError>;
-  onNote(note: Note): void;
-}
-
+/** How often a node without sorted files is checked for some. The first pass waits this long too, because a start has more urgent things to read. */
+const pollMs = 3_000;
 const windowBytes = 256 * 1024;
 /** The pause after each window. So 4 MiB are read in a second, or 100 GiB in seven hours. */
 const pauseMs = 60;
@@ -32,69 +25,76 @@ const maxRestMs = 86_400_000;
 
 export class Scrubber {
   readonly #disk = new NodeDisk();
-  readonly #ports: ScrubberPorts;
-  #isStopped = false;
+  readonly #node: RunningNode;
+  readonly #stopping = new AbortController();
   #windows = 0;
 
-  constructor(ports: ScrubberPorts) {
-    this.#ports = ports;
+  /** It never keeps the process alive. */
+  constructor(node: RunningNode) {
+    this.#node = node;
+    this.#run().catch((error: unknown) => this.#stopping.signal.aborted || node.driver.fail(error));
   }
 
-  /** Resolves some time after `stop`. It never keeps the process alive. */
-  async run(): Promise<void> {
-    while (!this.#isStopped) {
+  [Symbol.dispose](): void {
+    this.#stopping.abort();
+  }
+
+  /** Throws after the stop. */
+  #pause(ms: number): Promise<void> {
+    return delay(ms, undefined, { ref: false, signal: this.#stopping.signal });
+  }
+
+  async #run(): Promise<never> {
+    do await this.#pause(pollMs);
+    while (this.#node.kernel.view.state.sorted === undefined);
+    for (;;) {
       this.#windows = 0;
       await this.#pass();
-      const restMs = Math.min(maxRestMs, Math.max(minRestMs, restPerPass * pauseMs * this.#windows));
-      await delay(restMs, undefined, { ref: false });
+      await this.#pause(Math.min(maxRestMs, Math.max(minRestMs, restPerPass * pauseMs * this.#windows)));
     }
   }
 
-  stop(): void {
-    this.#isStopped = true;
+  /** The files that the state lists. After a hand-over, they belong to another process. */
+  get #listed(): readonly SortedFileId[] {
+    return this.#node.isReady ? (this.#node.kernel.view.state.sorted?.files ?? []) : [];
+  }
+
+  #isListed(number: number): boolean {
+    return this.#listed.some((each) => each.number === number);
   }
 
   /** Begins at any file, so that a node which restarts often still reads them all in time. */
   async #pass(): Promise<void> {
-    const { listed, damaged, onNote } = this.#ports;
-    const files = listed().map(({ number, salt }) => ({ number, salt }));
+    const damaged = this.#node.kernel.view.keys.damage.findings;
+    const files = this.#listed.map(({ number, salt }) => ({ number, salt }));
     const first = Math.floor(Math.random() * files.length);
     for (const id of [...files.slice(first), ...files.slice(0, first)]) {
       const error = await this.#check(id);
-      if (!this.#isWanted(id) || error === "unknown") continue;
+      if (!this.#isListed(id.number) || error === "unknown") continue;
       const isNew = !damaged.has(id.number);
       if (error === undefined) damaged.delete(id.number);
       else damaged.set(id.number, error);
       if (error === undefined || !isNew) continue;
       const message = `a file of sleeping keys cannot be read whole: ${error.message}`;
-      onNote({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
+      this.#node.options.onNote({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
     }
-    for (const number of damaged.keys()) if (!listed().some((each) => each.number === number)) damaged.delete(number);
-  }
-
-  #isWanted({ number }: SortedFileId): boolean {
-    return !this.#isStopped && this.#ports.listed().some((each) => each.number === number);
+    for (const number of damaged.keys()) if (!this.#isListed(number)) damaged.delete(number);
   }
 
   /** "unknown" if the file was replaced, or after an error that may pass, such as a lack of descriptors. */
   async #check(id: SortedFileId): Promise<MaceKenError | "unknown" | undefined> {
-    const path = join(this.#ports.directory, sortedName(id.number));
     let position = 0;
     try {
-      const file = await open(path, "r");
-      try {
-        const steps = sortedCheckSteps(this.#disk, id, (await file.stat()).size, windowsOf(windowBytes));
-        for (let step = steps.next(); ;) {
-          if (step.done === true) return step.value.damage[0]?.error;
-          await delay(pauseMs, undefined, { ref: false });
-          if (!this.#isWanted(id)) return "unknown";
-          this.#windows++;
-          position = step.value.offset;
-          const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(windowBytes), 0, windowBytes, position);
-          step = steps.next(buffer.subarray(0, bytesRead));
-        }
-      } finally {
-        await file.close();
+      await using file = await open(join(this.#node.directory, sortedName(id.number)), "r");
+      const steps = sortedCheckSteps(this.#disk, id, (await file.stat()).size, windowsOf(windowBytes));
+      for (let step = steps.next(); ;) {
+        if (step.done === true) return step.value.damage[0]?.error;
+        await this.#pause(pauseMs);
+        if (!this.#isListed(id.number)) return "unknown";
+        this.#windows++;
+        position = step.value.offset;
+        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(windowBytes), 0, windowBytes, position);
+        step = steps.next(buffer.subarray(0, bytesRead));
       }
     } catch (error) {
       const { code, syscall } = error as NodeJS.ErrnoException;
