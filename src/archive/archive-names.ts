@@ -147,10 +147,6 @@ export function grownName(turn: number): string {
   return `grown-${digits(turn)}`;
 }
 
-export function turnOfGrown({ name }: StoredObject): number {
-  return numbersIn(name)[0] ?? 0;
-}
-
 function numbersIn(name: string): number[] {
   return name.split("-").slice(1, -1).map(Number);
 }
@@ -165,8 +161,8 @@ export function snapshotObjectOf(object: StoredObject): SnapshotObject {
   return { ...object, turn, ms, first };
 }
 
-/** The turn of the snapshot to which a chunk belongs. */
-export function turnOfChunk({ name }: StoredObject): number {
+/** The turn of the snapshot to which a chunk belongs, or that of a marker (`grownName`). */
+export function turnInName({ name }: Pick<StoredObject, "name">): number {
   return numbersIn(name)[0] ?? 0;
 }
 

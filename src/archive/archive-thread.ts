@@ -98,16 +98,14 @@ const reportProgress = (change: Partial<ArchiveProgress>): void => {
 };
 
 let { current } = data;
-let isLogClosed = false;
+const logClosed = new AbortController();
 let hasNotedVersions = false;
-let wake = (): void => {};
 let snapshotTaken = (): void => {};
 port.on("message", (message: ToThread) => {
   if (message === "finish") {
-    isLogClosed = true;
+    logClosed.abort();
     // The node takes no more snapshots, so stop waiting for one.
     snapshotTaken();
-    wake();
   } else if (message === "snapshot taken") snapshotTaken();
   else current = message;
 });
@@ -122,7 +120,7 @@ const writer = new ArchiveWriter({
   takeSnapshot: () =>
     new Promise((resolve) => {
       snapshotTaken = resolve;
-      if (isLogClosed) resolve();
+      if (logClosed.signal.aborted) resolve();
       else send({ say: "take snapshot" });
     }),
   listedSorted: () => current.listed,
@@ -156,16 +154,10 @@ const writer = new ArchiveWriter({
   },
 });
 
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    wake = resolve;
-    if (isLogClosed) resolve();
-    else void delay(ms).then(resolve);
-  });
-}
+const pause = (ms: number): Promise<void> => delay(ms, undefined, { signal: logClosed.signal }).catch(() => {});
 
 for (let failures = 0; ;) {
-  const wasLogClosed = isLogClosed;
+  const wasLogClosed = logClosed.signal.aborted;
   try {
     const hasMoreWork = await writer.step(wasLogClosed);
     failures = 0;

@@ -155,7 +155,7 @@ export class ArchiveWriter {
       if (frame.group !== end.last || frame.payloadCrc !== frames.at(-1)!.frame.payloadCrc) return undefined;
       const snapshot = (await listSnapshots(store, folder)).at(-1);
       const since = pieces.filter(({ turn }) => turn > (snapshot?.turn ?? 0));
-      return new OpenLine(this.#ports, folder, salt, log, {
+      return new OpenLine(this.#ports, salt, log, {
         group: end.last,
         turn: end.turn,
         ms: end.ms,

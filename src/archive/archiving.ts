@@ -8,7 +8,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { Worker } from "node:worker_threads";
 import { type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
-import type { SortedFileId } from "../base/sorted-files.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import { formatGiven } from "../base/visible-text.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
@@ -17,7 +16,7 @@ import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { endThread, expectEnd, startThread, type ThreadOptions } from "../system/threads.ts";
 import { openStore } from "./archive-location.ts";
 import type { CurrentFacts, FromThread, NameCheck, NameCheckResult, ThreadData, ToThread } from "./archive-thread.ts";
-import { type KnownPart, knownParts } from "./line-owners.ts";
+import { knownParts } from "./line-owners.ts";
 
 /** The options of a node that concern its archive. */
 export interface ArchiveOptions {
@@ -39,13 +38,9 @@ export class Archiving {
   readonly #keepMs: number | undefined;
   readonly #onNote: (note: Note) => void;
   readonly #also: readonly string[];
-  #node: Omit<ThreadData, "location" | "keepMs" | "current" | "trouble"> | undefined;
   /** A node without data may start beside the lines that had begun by this time. */
   readonly #consentMs: number;
   #hasCheckedName = false;
-  #parts: () => readonly KnownPart[] | undefined = () => undefined;
-  #listed: () => readonly SortedFileId[] | undefined = () => undefined;
-  #takeSnapshot: () => Promise<void> = () => Promise.resolve();
   #thread: Worker | undefined;
   #ended: Promise<void> = Promise.resolve();
   #isInTrouble = false;
@@ -74,7 +69,6 @@ export class Archiving {
       );
     this.#consentMs = startEmpty ? parseConsent(startEmpty) : -Infinity;
     this.#onNote = onNote;
-    this.kept.onOpen = () => this.#start();
     this.kept.onClose = () => {
       if (this.#thread === undefined) return;
       expectEnd(this.#thread);
@@ -108,34 +102,29 @@ export class Archiving {
     );
   }
 
-  /** Call this when the node is ready and its log is open. */
+  /** Call this when the node is ready and its log is open. Another thread starts whenever the log is opened again. */
   begin(kernel: KernelView, directory: string, takeSnapshot: () => Promise<void>): void {
-    const { incarnation, state } = kernel;
+    this.kept.onOpen = () => this.begin(kernel, directory, takeSnapshot);
     const { name, part } = kernel.options;
-    this.#parts = () => part && knownParts(kernel, part.node);
-    const grownAfterTurn = state.restoredWith?.grownAfterTurn;
-    this.#node = { name, incarnation, grownAfterTurn, directory, also: this.#also };
-    this.#listed = () => kernel.state.sorted?.files;
-    this.#takeSnapshot = takeSnapshot;
-    this.#start();
-  }
-
-  #start(): void {
-    if (this.#node === undefined) return;
     const current = (): CurrentFacts => ({
-      listed: Array.from(this.#listed() ?? [], ({ number, salt }) => ({ number, salt })),
-      parts: this.#parts(),
+      listed: Array.from(kernel.state.sorted?.files ?? [], ({ number, salt }) => ({ number, salt })),
+      parts: part && knownParts(kernel, part.node),
     });
     let sent = current();
-    const { trouble } = this.kept.progress;
-    const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, current: sent, trouble };
+    const workerData: ThreadData = {
+      name,
+      incarnation: kernel.incarnation,
+      grownAfterTurn: kernel.state.restoredWith?.grownAfterTurn,
+      directory,
+      also: this.#also,
+      location: this.#location,
+      keepMs: this.#keepMs,
+      current: sent,
+      trouble: this.kept.progress.trouble,
+    };
     let thread: Worker;
     try {
-      thread = startArchiveThread({
-        directory: data.directory,
-        workerData: data,
-        onFailed: (why) => this.#onThreadFailed(why),
-      });
+      thread = startArchiveThread({ directory, workerData, onFailed: (why) => this.#onThreadFailed(why) });
     } catch (error) {
       return this.#onThreadFailed(messageOf(error));
     }
@@ -149,7 +138,7 @@ export class Archiving {
       }
       if (message.say === "progress") this.#onProgress(message.progress);
       else if (message.say === "take snapshot")
-        void this.#takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
+        void takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
       else if (message.say === "note") this.#onNote(message.note);
     });
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));

@@ -46,7 +46,7 @@ export async function checkArchive(
   survey: ArchiveSurvey,
   ports: ArchiveCheckPorts,
 ): Promise<MaceKenError[]> {
-  const check = new ArchiveCheck(store, survey, ports);
+  const objects = new ObjectCheck(store, readAtOnce);
   const problems: MaceKenError[] = [];
   /** A running node may have removed an expired snapshot, and what only that snapshot needs, during the check. */
   const addUnlessExpired = async (folder: string, { name }: SnapshotObject, found: readonly MaceKenError[]) => {
@@ -66,7 +66,8 @@ export async function checkArchive(
     for (const [at, snapshot] of stretch.snapshots.entries()) {
       const lastTurn = (stretch.snapshots[at + 1]?.turn ?? stretch.to.turn + 1) - 1;
       if (lastTurn < snapshot.turn) continue;
-      await addUnlessExpired(stretch.folder, snapshot, await check.turns(stretch, listing, snapshot, lastTurn));
+      const found = await checkTurns({ ...ports, store, survey, objects, stretch, listing, snapshot, lastTurn });
+      await addUnlessExpired(stretch.folder, snapshot, found);
     }
   }
   if (problems.length === 0) problems.push(...(await unrestorableNodes(store, survey)));
@@ -94,71 +95,64 @@ async function unrestorableNodes(store: ObjectStore, survey: ArchiveSurvey): Pro
     });
 }
 
-class ArchiveCheck {
-  readonly #disk = new NodeDisk();
-  readonly #store: ObjectStore;
-  readonly #survey: ArchiveSurvey;
-  readonly #ports: ArchiveCheckPorts;
-  readonly #objects: ObjectCheck;
+/** The turns from that of the snapshot up to `lastTurn`. */
+interface TurnsToCheck extends ArchiveCheckPorts {
+  readonly store: ObjectStore;
+  readonly survey: ArchiveSurvey;
+  readonly objects: ObjectCheck;
+  readonly stretch: Stretch;
+  readonly listing: FileListing;
+  readonly snapshot: SnapshotObject;
+  readonly lastTurn: number;
+}
 
-  constructor(store: ObjectStore, survey: ArchiveSurvey, ports: ArchiveCheckPorts) {
-    this.#store = store;
-    this.#survey = survey;
-    this.#ports = ports;
-    this.#objects = new ObjectCheck(store, readAtOnce);
-  }
-
-  /** Checks the turns from that of the snapshot up to `lastTurn`. */
-  async turns(
-    stretch: Stretch,
-    listing: FileListing,
-    snapshot: SnapshotObject,
-    lastTurn: number,
-  ): Promise<MaceKenError[]> {
-    const { folder } = stretch;
-    const directory = makeTemporaryDirectory(this.#ports.temporary, "restore");
-    let problems: MaceKenError[] = [];
-    try {
-      const failure = await problemOf(async () => {
-        await fetchMoment(this.#store, stretch, { turn: lastTurn }, this.#disk, directory);
-        const loaded = await this.#ports.loadTurns(directory, snapshot.turn);
-        const { salt } = readManifest(this.#disk, directory)!;
-        problems = await this.#objects.files(folder, neededFiles(listing, loaded), salt);
-        problems.push(...this.#missingParts(stretch, loaded));
-      });
-      if (failure === undefined) return problems;
-      const others = await this.#withoutLoading(stretch, listing, snapshot, lastTurn);
-      return [damagedBeforeUpload(`the state of ${folder}/${snapshot.name}`, failure), ...others];
-    } finally {
-      withLogErrors(() => removeTree(directory));
-    }
-  }
-
-  /** A restore ends at the first damaged object. This finds the others. */
-  async #withoutLoading(
-    { folder, pieces }: Stretch,
-    listing: FileListing,
-    snapshot: SnapshotObject,
-    lastTurn: number,
-  ): Promise<MaceKenError[]> {
-    const log = neededPieces(snapshot, pieces, ({ turn }) => turn >= lastTurn).map(({ name }) => name);
-    const problems = await this.#objects.objects(folder, log);
-    await problemOf(async () => {
-      const content = await readSnapshotObject(this.#store, folder, snapshot);
-      problems.push(...(await this.#objects.objects(folder, content.parts)));
-      problems.push(...(await this.#objects.files(folder, neededFiles(listing, namedBySnapshot(content)))));
+async function checkTurns(turns: TurnsToCheck): Promise<MaceKenError[]> {
+  const { store, objects, stretch, listing, snapshot, lastTurn } = turns;
+  const { folder } = stretch;
+  const disk = new NodeDisk();
+  const directory = makeTemporaryDirectory(turns.temporary, "restore");
+  let problems: MaceKenError[] = [];
+  try {
+    const failure = await problemOf(async () => {
+      await fetchMoment(store, stretch, { turn: lastTurn }, disk, directory);
+      const loaded = await turns.loadTurns(directory, snapshot.turn);
+      problems = await objects.files(folder, neededFiles(listing, loaded), readManifest(disk, directory)!.salt);
+      problems.push(...missingParts(turns, loaded));
     });
-    return problems;
+    if (failure === undefined) return problems;
+    return [damagedBeforeUpload(`the state of ${folder}/${snapshot.name}`, failure), ...(await withoutLoading(turns))];
+  } finally {
+    withLogErrors(() => removeTree(directory));
   }
+}
 
-  /** A part is restored only together with the others. */
-  #missingParts({ node }: Stretch, { part }: LoadedTurns): MaceKenError[] {
-    if (part === undefined) return [];
-    const whole = part.index === 0 ? node : node.slice(0, node.lastIndexOf("."));
-    return Array.from({ length: part.count }, (_, index) => index)
-      .filter((index) => !this.#survey.lines.some((line) => line.node === nameOfPart(whole, index)))
-      .map((index) => partMissing(whole, index));
-  }
+/** A restore ends at the first damaged object. This finds the others. */
+async function withoutLoading({
+  store,
+  objects,
+  stretch,
+  listing,
+  snapshot,
+  lastTurn,
+}: TurnsToCheck): Promise<MaceKenError[]> {
+  const { folder, pieces } = stretch;
+  const log = neededPieces(snapshot, pieces, ({ turn }) => turn >= lastTurn).map(({ name }) => name);
+  const problems = await objects.objects(folder, log);
+  await problemOf(async () => {
+    const content = await readSnapshotObject(store, folder, snapshot);
+    problems.push(...(await objects.objects(folder, content.parts)));
+    problems.push(...(await objects.files(folder, neededFiles(listing, namedBySnapshot(content)))));
+  });
+  return problems;
+}
+
+/** A part is restored only together with the others. */
+function missingParts({ survey, stretch: { node } }: TurnsToCheck, { part }: LoadedTurns): MaceKenError[] {
+  if (part === undefined) return [];
+  const whole = part.index === 0 ? node : node.slice(0, node.lastIndexOf("."));
+  return Array.from({ length: part.count }, (_, index) => index)
+    .filter((index) => !survey.lines.some((line) => line.node === nameOfPart(whole, index)))
+    .map((index) => partMissing(whole, index));
 }
 
 export function partMissing(node: string, index: number): MaceKenError {

@@ -72,10 +72,10 @@ export class Cleaner {
    */
   async #clean(keepMs: number, own: ArchiveLine, parts: readonly KnownPart[]): Promise<string | null> {
     const { store, nowMs } = this.#ports;
-    const lines = linesIn(await store.folders());
+    const lines = Map.groupBy(linesIn(await store.folders()), ({ node }) => node);
     const open: ArchiveLine[] = [];
     for (const part of parts) {
-      const line = part.name === own.node ? own : await openLineOf(store, part, lines);
+      const line = part.name === own.node ? own : await openLineOf(store, part, lines.get(part.name) ?? []);
       if (line !== undefined) open.push(line);
       if (open.length > 0 && open[0] !== own) return null;
     }
@@ -89,8 +89,7 @@ export class Cleaner {
         refusal ??= messageOf((error as Error).cause ?? error);
       }
     }
-    const namesakes = lines.filter(({ node }) => node === own.node);
-    const cold = (await withOwners(store, namesakes)).find(({ isCold }) => isCold);
+    const cold = (await withOwners(store, lines.get(own.node) ?? [])).find(({ isCold }) => isCold);
     return refusal ?? (cold ? `${cold.folder} is in a storage class that cannot be read` : null);
   }
 
@@ -115,12 +114,9 @@ export class Cleaner {
 async function openLineOf(
   store: ObjectStore,
   part: KnownPart,
-  all: readonly ArchiveLine[],
+  namesakes: ArchiveLine[],
 ): Promise<ArchiveLine | undefined> {
-  const lines = await withOwners(
-    store,
-    all.filter(({ node }) => node === part.name),
-  );
+  const lines = await withOwners(store, namesakes);
   const hasOneOwner = new Set(lines.flatMap(({ owner }) => owner ?? [])).size === 1;
   return lastLineOf(part, lines) ?? (part.key === "" && hasOneOwner ? lines.at(-1) : undefined);
 }

@@ -1,5 +1,5 @@
 /** An archive in a directory, such as one on a mounted volume. */
-import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from "node:fs/promises";
+import { mkdir, readdir, readFile, rename, rmdir, stat, unlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { wallMs } from "../base/timers-node.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
@@ -53,13 +53,7 @@ export class DirectoryStore implements ObjectStore {
     return this.#use(async () => {
       const directory = join(this.shown, folder);
       const partial = join(directory, `.${name}`);
-      const file = await open(partial, "w", 0o600);
-      try {
-        await file.writeFile(bytes);
-        await file.datasync();
-      } finally {
-        await file.close();
-      }
+      await writeFile(partial, bytes, { mode: 0o600, flush: true });
       await rename(partial, join(directory, name));
       await syncDirectoryLater(directory);
     });
@@ -70,9 +64,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   remove(folder: string, name: string): Promise<void> {
-    return this.#use(async () => {
-      await unlink(join(this.shown, folder, name)).catch(unlessMissing);
-    });
+    return this.#use(() => unlink(join(this.shown, folder, name)).catch(unlessMissing));
   }
 
   tidy(folder: string): Promise<void> {

@@ -130,13 +130,13 @@ export class OpenLine {
     const group = snapshot.position.group - 2;
     const log = new LogFollower(disk, directory, salt, group);
     const end = { group, turn, ms, snapshot: undefined, sinceSnapshotBytes: 0, files };
-    return new OpenLine(ports, files.folder, salt, log, end);
+    return new OpenLine(ports, salt, log, end);
   }
 
   /** `log` must be positioned just after the end of the line. */
-  constructor(ports: LinePorts, folder: string, salt: number, log: LogFollower, end: LineEnd) {
+  constructor(ports: LinePorts, salt: number, log: LogFollower, end: LineEnd) {
     this.#ports = ports;
-    this.#folder = folder;
+    this.#folder = end.files.folder;
     this.#salt = salt;
     this.#log = log;
     this.#group = end.group;
@@ -147,7 +147,7 @@ export class OpenLine {
     this.#lastSnapshotMs = end.snapshot?.ms ?? 0;
     this.#sinceSnapshotBytes = end.sinceSnapshotBytes;
     this.#answers = new AnswerUploads(ports, end.files, salt);
-    this.#sorted = new SortedUploads(ports, folder);
+    this.#sorted = new SortedUploads(ports, this.#folder);
     this.#sorted.adopt(end.files);
     this.#reportProgress();
   }

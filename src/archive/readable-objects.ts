@@ -1,6 +1,6 @@
 /** A view of an archive without the snapshots and pieces of the log that were found damaged by a restore. */
 import type { MaceKenError } from "../base/error.ts";
-import { snapshotPrefix, turnOfChunk } from "./archive-names.ts";
+import { snapshotPrefix, turnInName } from "./archive-names.ts";
 import { type ObjectStore, storeWith } from "./object-store.ts";
 
 export class ReadableObjects {
@@ -26,7 +26,7 @@ export class ReadableObjects {
     if (error.code !== "MK_ARCHIVE_DAMAGED") return false;
     const [folder, name] = (error.details as { readonly object?: string } | undefined)?.object?.split("/") ?? [];
     if (name === undefined || !(alsoLog || /^(?:snapshot|part)-/.test(name))) return false;
-    const start = `${folder}/${name.startsWith("part-") ? snapshotPrefix(turnOfChunk({ name, bytes: 0 })) : name}`;
+    const start = `${folder}/${name.startsWith("part-") ? snapshotPrefix(turnInName({ name })) : name}`;
     if (this.#damaged.has(start)) return false;
     this.#damaged.set(start, error);
     return true;

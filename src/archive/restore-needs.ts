@@ -21,7 +21,7 @@ import {
   type SortedChunk,
   sortedChunkOf,
   sortedLabel,
-  turnOfChunk,
+  turnInName,
 } from "./archive-names.ts";
 import { archiveDamaged, type ObjectStore, objectMissing, type StoredObject } from "./object-store.ts";
 import { readSnapshotObject, type SnapshotContent } from "./snapshot-copy.ts";
@@ -183,7 +183,7 @@ export async function supersededBy(
   const isOlder = ({ last }: { readonly last: number }): boolean => last <= content.group;
   return [
     ...(await listSnapshots(store, folder)).filter(({ turn }) => turn < snapshot.turn),
-    ...(await store.list(folder, "part-")).filter((chunk) => turnOfChunk(chunk) < snapshot.turn),
+    ...(await store.list(folder, "part-")).filter((chunk) => turnInName(chunk) < snapshot.turn),
     // Keep the group before the snapshot: the next process needs it to check whether it can continue the line.
     ...(await listPieces(store, folder)).filter(({ last }) => last < snapshot.first - 1),
     ...answers.filter((object) => isOlder(object) && !content.answers.includes(answersName(object.number))),

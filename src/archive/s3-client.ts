@@ -98,6 +98,8 @@ interface Response {
 /** One try of a request. */
 export class BoundedRequest {
   readonly #controller = new AbortController();
+  /** The options to pass to the client's `send`. */
+  readonly options = { abortSignal: this.#controller.signal };
   readonly #timer: NodeJS.Timeout;
   readonly #maxPauseMs: number;
   readonly #failed = Promise.withResolvers<never>();
@@ -128,11 +130,6 @@ export class BoundedRequest {
   private constructor(ms: number) {
     this.#maxPauseMs = 0.9 * ms;
     this.#timer = setTimeout(() => this.#end(`the store has not answered for ${ms / 1_000} s`, true), ms);
-  }
-
-  /** The options to pass to the client's `send`. */
-  get options(): { readonly abortSignal: AbortSignal } {
-    return { abortSignal: this.#controller.signal };
   }
 
   /**

@@ -9,7 +9,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
-import { type Disk, DiskError, type DiskFile, closeFile, pathIn } from "../log/disk/disk.ts";
+import { type Disk, DiskError, type DiskFile, pathIn, withFile } from "../log/disk/disk.ts";
 import { listLogFiles, sortedName } from "../log/disk/file-names.ts";
 import type { SortedCheckSteps } from "../log/reading/sorted-damage.ts";
 import { peekSortedFile } from "../log/sorted/whole-file.ts";
@@ -101,10 +101,9 @@ export class SortedUploads {
 
   /** `group`: the first group that is not archived yet. Errors: MK_ARCHIVE_UNAVAILABLE; the next call resumes. */
   async store(files: readonly LocalSorted[], group: number): Promise<void> {
-    const left = [...files];
+    const left = files.values();
     const storeSome = async (): Promise<void> => {
-      for (let file = left.shift(); file !== undefined; file = left.shift())
-        while (await this.#storeChunk(file, group));
+      for (const file of left) while (await this.#storeChunk(file, group));
     };
     // All uploads must have ended before a failure is reported, because the retry would otherwise run beside them.
     const results = await Promise.allSettled(Array.from({ length: storedAtOnce }, storeSome));
@@ -226,17 +225,11 @@ export class SortedUploads {
   /** Returns undefined if the file is gone. */
   #withFile<T>(number: number, action: (file: DiskFile) => T): T | undefined {
     const { disk, directory } = this.#ports;
-    let file: DiskFile;
     try {
-      file = disk.open(pathIn(directory, sortedName(number)), "read");
+      return withFile(disk, pathIn(directory, sortedName(number)), "read", action);
     } catch (error) {
       if (error instanceof DiskError && error.code === "ENOENT") return undefined;
       throw error;
-    }
-    try {
-      return action(file);
-    } finally {
-      closeFile(disk, file);
     }
   }
 }

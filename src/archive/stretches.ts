@@ -12,7 +12,7 @@ import {
   type LogPiece,
   type Moment,
   type SnapshotObject,
-  turnOfGrown,
+  turnInName,
 } from "./archive-names.ts";
 import { archiveDamaged, type ObjectStore } from "./object-store.ts";
 import { formatMissingLog, listPieces, listSnapshots, logAfter } from "./restore-needs.ts";
@@ -64,7 +64,7 @@ export async function surveyArchive(store: ObjectStore): Promise<ArchiveSurvey> 
     const snapshots = await listSnapshots(store, line.folder);
     const own = surveyLine(line, snapshots, await listPieces(store, line.folder));
     const isSequel = stretches.some((each) => isSameIncarnation(each, line));
-    const [grownAfterTurn] = isSequel ? (await store.list(line.folder, "grown-")).map(turnOfGrown) : [];
+    const [grownAfterTurn] = isSequel ? (await store.list(line.folder, "grown-")).map(turnInName) : [];
     for (const [at, stretch] of own.stretches.entries())
       stretches.push(at === 0 && grownAfterTurn !== undefined ? { ...stretch, grownAfterTurn } : stretch);
     stranded.push(...own.stranded);

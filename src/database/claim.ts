@@ -8,7 +8,7 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { MaceKenError } from "../base/error.ts";
-import { type BothClocks, longAgo, readBoth } from "./both-clocks.ts";
+import { type BothClocks, longAgo, readBoth } from "./ports.ts";
 import type { LogUrl } from "./log-url.ts";
 import { errorStateOf, isOutage, unavailable } from "./failures.ts";
 import { type Row, DatabaseSession } from "./session.ts";

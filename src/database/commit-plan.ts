@@ -32,8 +32,7 @@ export function planCommit(changes: readonly FileChange[], before: FileIds, seq:
   const id = change?.kind === "write" && changes.length === 1 ? before.get(change.name) : undefined;
   // This is the fast path: nearly all commits append to the log, and a caller waits for each.
   if (change?.kind === "write" && id !== undefined && change.bytes.length <= pieceBytes) {
-    const { buffer, byteOffset, byteLength } = change.bytes;
-    const piece = { file: id, position: change.position, bytes: Buffer.from(buffer, byteOffset, byteLength) };
+    const piece = { file: id, position: change.position, bytes: asBuffer(change.bytes) };
     return { files: before, removed: [], named: [], pieces: [piece], dead: [] };
   }
   const files = new Map(before);
@@ -60,20 +59,19 @@ export function planCommit(changes: readonly FileChange[], before: FileIds, seq:
     files,
     removed: [...before.keys()].filter((name) => !files.has(name)),
     named: [...files].filter(([name, id]) => before.get(name) !== id),
-    pieces: written.filter(({ file }) => living.has(file)).flatMap((write) => [...cut(write)]),
+    pieces: written
+      .filter(({ file }) => living.has(file))
+      .flatMap(({ file, position, parts }) => [...cut(file, position, parts)]),
     dead: [...before.values()].filter((id) => !living.has(id)),
   };
 }
 
-function* cut(write: {
-  readonly file: string;
-  readonly position: number;
-  readonly parts: Uint8Array[];
-}): Iterable<FilePiece> {
-  const { file, position, parts } = write;
-  const [first] = parts;
-  const whole =
-    parts.length === 1 ? Buffer.from(first!.buffer, first!.byteOffset, first!.byteLength) : Buffer.concat(parts);
+function* cut(file: string, position: number, parts: readonly Uint8Array[]): Iterable<FilePiece> {
+  const whole = parts.length === 1 ? asBuffer(parts[0]!) : Buffer.concat(parts);
   for (let at = 0; at < whole.length; at += pieceBytes)
     yield { file, position: position + at, bytes: whole.subarray(at, at + pieceBytes) };
+}
+
+function asBuffer({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
+  return Buffer.from(buffer, byteOffset, byteLength);
 }

@@ -25,7 +25,7 @@ const removeSome = `DELETE FROM maceken_pieces WHERE ctid = ANY(ARRAY(
 export class FileRemover {
   readonly #url: LogUrl;
   readonly #node: string;
-  #dead: string[] = [];
+  readonly #dead: string[] = [];
   #isRemoving = false;
 
   constructor(url: LogUrl, node: string) {
@@ -48,8 +48,7 @@ export class FileRemover {
   remove(files: readonly string[]): void {
     this.#dead.push(...files);
     if (this.#isRemoving || this.#dead.length === 0) return;
-    const dead = this.#dead;
-    this.#dead = [];
+    const dead = this.#dead.splice(0);
     this.#work(async (session) => {
       while ((await session.query(removeSome, [this.#node, dead], timeoutMs)).count > 0)
         await this.#url.ports.delay(pauseMs);

@@ -3,7 +3,7 @@
  * it, and claims the log in a failover. node/handover/new-database-standby.ts decides whether and when.
  */
 import { askOwner } from "./heartbeat-thread.ts";
-import type { BothClocks } from "./both-clocks.ts";
+import type { BothClocks } from "./ports.ts";
 import { pollMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
 import { FileCopy, type OnFetched } from "./working-copy.ts";
 import type { FoundDatabase, OwnedLog } from "./owned-log.ts";

@@ -8,9 +8,8 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { type Claimed, noteSetBack } from "./claim.ts";
-import type { BothClocks } from "./both-clocks.ts";
+import type { BothClocks, DatabaseThread } from "./ports.ts";
 import type { LogUrl } from "./log-url.ts";
-import type { DatabaseThread } from "./ports.ts";
 import { checkAgain, DatabaseSession } from "./session.ts";
 import { setUp } from "./settings.ts";
 import { isCareful } from "./tables.ts";
@@ -296,10 +295,12 @@ export class HeartbeatThread {
  */
 export class RunningNote implements CrashNote {
   readonly isSlow = true;
-  readonly found: Ending | undefined;
-  readonly #heartbeats: HeartbeatThread;
+  /** The note of the previous process. It is only known after `begin`. */
+  found: Ending | undefined;
+  #heartbeats: HeartbeatThread | undefined;
 
-  constructor(heartbeats: HeartbeatThread, files: FileIds) {
+  /** Call this whenever the log has come to belong to this process. */
+  begin(heartbeats: HeartbeatThread, files: FileIds): void {
     this.#heartbeats = heartbeats;
     const text = files.get(runningName) ?? "";
     this.found = text === "" ? undefined : (JSON.parse(text) as Ending);
@@ -307,12 +308,12 @@ export class RunningNote implements CrashNote {
     if (this.found !== undefined) this.write(undefined);
   }
 
-  prepare(): Promise<void> {
-    return this.#heartbeats.prepareToKeep();
+  async prepare(): Promise<void> {
+    await this.#heartbeats?.prepareToKeep();
   }
 
   write(running: Ending | undefined): void {
-    if (running === undefined) this.#heartbeats.keep("", false);
-    else this.#heartbeats.keep(JSON.stringify(running), true);
+    if (running === undefined) this.#heartbeats?.keep("", false);
+    else this.#heartbeats?.keep(JSON.stringify(running), true);
   }
 }

@@ -5,8 +5,7 @@
  * heartbeat, which is later.
  */
 import type { HeartbeatEvents } from "./heartbeat-thread.ts";
-import { type BothClocks, msSince } from "./both-clocks.ts";
-import type { DatabasePorts } from "./ports.ts";
+import { type BothClocks, msSince, type DatabasePorts } from "./ports.ts";
 
 /** The owner's lease is a little shorter than the time that others wait, because clocks drift. */
 const ownShare = 0.8;

@@ -6,7 +6,6 @@
 import { assert } from "../base/assert.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import type { Ownership } from "../driver/ports.ts";
-import type { CrashNote } from "../kernel/contract/crash-note.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { isSortedFile } from "../log/disk/file-names.ts";
@@ -74,10 +73,8 @@ export async function findDatabase(
 
 /** Returns the names of the nodes that have files in the database. */
 export async function nodesOf(text: string): Promise<string[]> {
-  const url = parseLogUrl(text);
-  const { rows } = await withSession(url, 0, (session) =>
-    session.query("SELECT DISTINCT node FROM maceken_files ORDER BY node", [], shortTimeoutMs),
-  );
+  const query = "SELECT DISTINCT node FROM maceken_files ORDER BY node";
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [], shortTimeoutMs));
   return rows.map(({ node }) => node as string);
 }
 
@@ -86,13 +83,13 @@ interface OwnerState {
   readonly lease: Lease;
   readonly store: PostgresStore;
   readonly disk: MirroredDisk;
-  readonly running: RunningNote;
   readonly silence: SilenceClock;
 }
 
 export class OwnedLog implements Ownership {
   readonly found: FoundDatabase;
   readonly listeners: Partial<Pick<HeartbeatEvents, "asked" | "placed" | "commanded">> = {};
+  readonly crashNote = new RunningNote();
   readonly #onNote: (note: Note) => void;
   #own: OwnerState | undefined;
   /** A heartbeat thread that was started before the claim. */
@@ -194,9 +191,9 @@ export class OwnedLog implements Ownership {
           if (isTakenOver) lease.lose(takenOver(found));
           callback(isTakenOver);
         });
-      const running = new RunningNote(heartbeats, files.ids);
+      this.crashNote.begin(heartbeats, files.ids);
       const disk = new MirroredDisk(url.ports.disk, { commit }, files.sizes);
-      this.#own = { claimed, lease, store, running, disk, silence: new SilenceClock(url.ports.nowMs()) };
+      this.#own = { claimed, lease, store, disk, silence: new SilenceClock(url.ports.nowMs()) };
     } catch (error) {
       lease.stop();
       throw error;
@@ -225,19 +222,6 @@ export class OwnedLog implements Ownership {
     assert(this.#own !== undefined, "the log belongs to this process");
     return this.#own;
   }
-
-  /**
-   * The record of what a process was running when it ended. That of the previous process is only known once the log
-   * belongs to this one.
-   */
-  readonly crashNote: CrashNote = ((log) => ({
-    isSlow: true,
-    get found() {
-      return log.#own?.running.found;
-    },
-    prepare: async () => log.#own?.running.prepare(),
-    write: (running) => log.#own?.running.write(running),
-  }))(this);
 
   get isOurs(): boolean {
     return this.#owned.lease.isOurs;

@@ -19,6 +19,8 @@ export interface ReadCopy {
 }
 
 export interface ReadCopyOptions {
+  /** Always makes a copy, because a working directory is emptied when its node moves. */
+  readonly isPrivate?: boolean;
   /** The working directory of a standby on this machine will also do. */
   readonly orStandby?: boolean | undefined;
   /** The caller reads no sorted files, so a copy need not have them. */
@@ -34,27 +36,15 @@ const beginReading = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
  * If the node runs on this machine, this returns its own working directory, so that the node can be asked.
  * Errors: those of a start, and MK_FILE_NOT_FOUND if the database has no log of this node.
  */
-export function readCopy(text: string, node: string, options: ReadCopyOptions = {}): Promise<ReadCopy> {
-  return copyUnless(text, node, (id, owner) => directoryInUse(id, owner, options.orStandby === true), options);
-}
-
-/** Always makes a copy, because a working directory is emptied when its node moves. Errors: those of `readCopy`. */
-export function privateCopy(text: string, node: string): Promise<ReadCopy> {
-  return copyUnless(text, node, async () => undefined);
-}
-
-async function copyUnless(
-  text: string,
-  node: string,
-  inUse: (id: string, owner: string) => Promise<string | undefined>,
-  options: ReadCopyOptions = {},
-): Promise<ReadCopy> {
+export async function readCopy(text: string, node: string, options: ReadCopyOptions = {}): Promise<ReadCopy> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
     const row = await rowOfLog(session, node);
     if (row === undefined) throw new MaceKenError("MK_FILE_NOT_FOUND", `${url.shown} has no log of a node ${node}`);
-    const own = await inUse(row["id"] as string, row["owner"] as string);
-    if (own !== undefined) return { directory: own, remove() {} };
+    const own =
+      !options.isPrivate &&
+      (await directoryInUse(row["id"] as string, row["owner"] as string, options.orStandby === true));
+    if (own) return { directory: own, remove() {} };
     const directory = makeTemporaryDirectory(tmpdir(), node);
     const remove = (): void => rmSync(directory, { recursive: true, force: true });
     try {

@@ -18,7 +18,7 @@ export function workingDirectoriesOf(pid: number, logId: string): string[] {
     .slice(0, maxOpenFiles)
     .flatMap((fd) => orNone(() => [dirname(readlinkSync(`/proc/${pid}/fd/${fd}`))]));
   const all = new Set([...open, ...inTemporaryDirectory(pid, logId)].filter((path) => name.test(path)));
-  return [...all].flatMap((path) => orNone(() => [fromHere(pid, path)]));
+  return [...all].flatMap((path) => fromHere(pid, path));
 }
 
 /**
@@ -27,10 +27,7 @@ export function workingDirectoriesOf(pid: number, logId: string): string[] {
  */
 export function allWorkingDirectories(logId: string): string[] {
   const pids = orNone(() => readdirSync("/proc").filter((name) => /^\d+$/.test(name))).map(Number);
-  const paths = pids.flatMap((pid) =>
-    inTemporaryDirectory(pid, logId).flatMap((path) => orNone(() => [fromHere(pid, path)])),
-  );
-  return [...new Set(paths)];
+  return [...new Set(pids.flatMap((pid) => inTemporaryDirectory(pid, logId).flatMap((path) => fromHere(pid, path))))];
 }
 
 /**
@@ -57,11 +54,11 @@ function inTemporaryDirectory(pid: number, logId: string): string[] {
 }
 
 /** Translates a path of another process. The path stays as it is if it means the same in both processes. */
-function fromHere(pid: number, path: string): string {
+function fromHere(pid: number, path: string): string[] {
   const there = `/proc/${pid}/root${path}`;
-  const { dev, ino } = statSync(there, { bigint: true });
   const [here] = orNone(() => [statSync(path, { bigint: true })]);
-  return here?.dev === dev && here.ino === ino ? path : there;
+  const found = orNone(() => [statSync(there, { bigint: true })]);
+  return found.map(({ dev, ino }) => (here?.dev === dev && here.ino === ino ? path : there));
 }
 
 /** Errors are ignored, because a process may end, close its files, or belong to another user. */

@@ -32,8 +32,9 @@ export class EffectPerformer {
   /** Undefined in a node without sorted files. */
   readonly #sorted: SortedEffects | undefined;
   #alarm: Scheduled | undefined;
-  #isTickQueued = false;
-  #answersAwaitingLease = 0;
+  /** Whether a step has left work for the next round of the event loop. */
+  isTickQueued = false;
+  answersAwaitingLease = 0;
 
   constructor(
     ports: DriverPorts,
@@ -45,15 +46,6 @@ export class EffectPerformer {
     this.#forwarded = forwarded;
     this.#sorted = sorted;
     this.#loop = loop;
-  }
-
-  /** Whether a step has left work for the next round of the event loop. */
-  get isTickQueued(): boolean {
-    return this.#isTickQueued;
-  }
-
-  get answersAwaitingLease(): number {
-    return this.#answersAwaitingLease;
   }
 
   /**
@@ -172,9 +164,9 @@ export class EffectPerformer {
   }
 
   #answerWithLease(ownership: Ownership, request: number, outcome: Outcome<unknown>): void {
-    this.#answersAwaitingLease++;
+    this.answersAwaitingLease++;
     ownership.whenOurs(() => {
-      this.#answersAwaitingLease--;
+      this.answersAwaitingLease--;
       this.#loop.orFail(() => this.#loop.answer(request, outcome));
     });
   }
@@ -219,10 +211,10 @@ export class EffectPerformer {
   }
 
   #queueTick(): void {
-    if (this.#isTickQueued) return;
-    this.#isTickQueued = true;
+    if (this.isTickQueued) return;
+    this.isTickQueued = true;
     this.#ports.scheduler.nextRound(() => {
-      this.#isTickQueued = false;
+      this.isTickQueued = false;
       this.#loop.step({ kind: "tick" });
     });
   }

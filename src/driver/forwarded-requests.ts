@@ -385,12 +385,11 @@ export class ForwardedRequests {
     for (const line of this.#lines.values()) this.#sendPause(line, pause);
   }
 
-  #sendPause({ output }: Line, { name, lane = "", afterMs }: EffectPause): void {
-    const at = beginFrame(output, forwardedKinds.throttled, afterMs);
-    output.string(name);
-    output.string(lane);
-    endFrame(output, at);
-    this.#ports.wantsFlush();
+  #sendPause(line: Line, { name, lane = "", afterMs }: EffectPause): void {
+    this.#sendControl(line, forwardedKinds.throttled, afterMs, (output) => {
+      output.string(name);
+      output.string(lane);
+    });
   }
 
   /** Tells the other part that this one takes requests, unless this one is leaving or still has to ignore some. */
@@ -399,12 +398,10 @@ export class ForwardedRequests {
     line.intake = "open";
     // The other part asks all its live queries again when it hears `ready`.
     line.link.watches.stopServing();
-    const { output } = line;
-    const at = beginFrame(output, forwardedKinds.ready, this.#recoveredTurn);
-    output.string(this.#ports.ticketSecret?.() ?? "");
-    if (this.#ports.process !== undefined) writeProcess(output, this.#ports.process);
-    endFrame(output, at);
-    this.#ports.wantsFlush();
+    this.#sendControl(line, forwardedKinds.ready, this.#recoveredTurn, (output) => {
+      output.string(this.#ports.ticketSecret?.() ?? "");
+      if (this.#ports.process !== undefined) writeProcess(output, this.#ports.process);
+    });
   }
 
   closed(connection: number): void {
@@ -542,8 +539,10 @@ export class ForwardedRequests {
     else answer(backpressureOutcome({}, "this part takes no commands"));
   }
 
-  #sendControl({ output }: Line, kind: number, number = 0): void {
-    endFrame(output, beginFrame(output, kind, number));
+  #sendControl({ output }: Line, kind: number, number = 0, writeRest?: (output: Writer) => void): void {
+    const at = beginFrame(output, kind, number);
+    writeRest?.(output);
+    endFrame(output, at);
     this.#ports.wantsFlush();
   }
 

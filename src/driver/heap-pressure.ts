@@ -3,6 +3,7 @@
  * garbage never causes a refusal. Such a collection stops the process, so it is forced only when the heap, with its
  * garbage, has passed the next limit by some distance. memory-guard.ts acts on the result.
  */
+import type { WorkHistory } from "./work-history.ts";
 
 export interface EngineHeap {
   /** Returns the used bytes, including garbage. The call is cheap. */
@@ -55,16 +56,6 @@ export const growthShare = criticalShare + distanceShare + headroomShare;
 /** A paused node still takes snapshots, whose queue may refer to most objects at once: 5 MiB for a full heap of 128. */
 const snapshotShare = 0.15;
 
-/** Estimates from the node's recent work, which predict how much memory the next turns need. */
-export interface RecentWork {
-  /** The bytes that the largest recent turn has added. */
-  readonly turnBytes: number;
-  /** The bytes that one of the node's own tables will need when it next grows. */
-  readonly growthBytes: number;
-  /** How many bytes of gaps in the engine's pages the work leaves for each byte that it uses. */
-  readonly gapRatio: number;
-}
-
 export class HeapPressure {
   level: Pressure = "none";
   /** The bytes in use after the last full garbage collection. */
@@ -80,7 +71,7 @@ export class HeapPressure {
   }
 
   /** Finds out whether the level has risen. */
-  check(work: RecentWork): void {
+  check(work: WorkHistory): void {
     if (this.level === "critical") return;
     const limitBytes = this.#limitOf(this.level === "none" ? "full" : "critical", work);
     if (!this.#reaches(limitBytes + distanceShare * this.#marginBytes, work)) return;
@@ -102,7 +93,7 @@ export class HeapPressure {
   }
 
   /** Collects all garbage, and sets the level. A level ends a little below its limit, so that it does not flap. */
-  measure(work: RecentWork): void {
+  measure(work: WorkHistory): void {
     this.#engine.collectAll();
     this.liveBytes = this.#withGaps(this.#engine.usedBytes(), work);
     const criticalBytes = this.#limitOf("critical", work);
@@ -114,18 +105,18 @@ export class HeapPressure {
     else this.level = "none";
   }
 
-  #reaches(limitBytes: number, work: RecentWork): boolean {
+  #reaches(limitBytes: number, work: WorkHistory): boolean {
     const usedBytes = this.watchUsedBytes();
     // Measuring the gaps takes longer, so their upper bound is tried first.
     return usedBytes * (1 + work.gapRatio) >= limitBytes && this.#withGaps(usedBytes, work) >= limitBytes;
   }
 
   /** Free memory in the engine's pages counts as used as far as the work makes objects that do not fit there. */
-  #withGaps(usedBytes: number, { gapRatio }: RecentWork): number {
+  #withGaps(usedBytes: number, { gapRatio }: WorkHistory): number {
     return usedBytes + Math.min(usedBytes * gapRatio, this.#engine.freeInPagesBytes());
   }
 
-  #limitOf(level: "full" | "critical", { turnBytes, growthBytes }: RecentWork): number {
+  #limitOf(level: "full" | "critical", { turnBytes, growthBytes }: WorkHistory): number {
     const { fullBytes } = this.#limits;
     const beyondHeadroom = (bytes: number): number => Math.max(0, bytes - headroomShare * this.#marginBytes);
     if (level === "full") return fullBytes - beyondHeadroom(growthBytes);

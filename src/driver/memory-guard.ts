@@ -87,18 +87,7 @@ export class MemoryGuard implements MemoryGauge {
     this.#pressure = new HeapPressure(engine, limits);
     this.#allowance = new FinishingAllowance(limits, this.#pressure, () => this.#pressure.measure(this.#work));
     this.#work = new WorkHistory(2 * this.checkEveryBytes);
-    const use = {
-      get snapshot() {
-        return ports.kernel().memory.snapshot;
-      },
-      get addedBytes() {
-        return ports.kernel().memory.addedBytes;
-      },
-      get tableBytes() {
-        return ports.kernel().memory.tableBytes;
-      },
-    };
-    this.#start = new StartSize(use, limits, engine.programBytes(), ports.budgetBytes);
+    this.#start = new StartSize(() => ports.kernel().memory, limits, engine.programBytes(), ports.budgetBytes);
   }
 
   /** Whether this start has loaded more than the budget, and the next one still would. */

@@ -3,7 +3,7 @@
  * time, for writes that the write barrier could not see. The kernel reports what was found.
  */
 import type { Kernel } from "../kernel/kernel.ts";
-import type { Scheduled, Scheduler } from "./ports.ts";
+import type { Scheduled, DriverLoop } from "./ports.ts";
 
 /** The length of a slice, the number of objects between two readings of the clock, and the minimum pause. */
 const sliceMs = 1;
@@ -16,46 +16,39 @@ const pausePerSlice = 50;
 
 export class RollingAudit {
   readonly #kernel: Kernel;
-  readonly #scheduler: Scheduler;
-  readonly #orFail: (action: () => void) => void;
-  readonly #found: () => void;
+  readonly #loop: DriverLoop;
   #next: Scheduled | undefined;
   #isWalking = false;
   /** The last turn before the newest walk. Later turns may have changed objects that the walk had already passed. */
   #beganAt = -1;
 
-  /** `found` is called after a slice that found something. */
-  constructor(kernel: Kernel, scheduler: Scheduler, orFail: (action: () => void) => void, found: () => void) {
+  constructor(kernel: Kernel, loop: DriverLoop) {
     this.#kernel = kernel;
-    this.#scheduler = scheduler;
-    this.#orFail = orFail;
-    this.#found = found;
+    this.#loop = loop;
     this.#scheduleSlice(firstDelayMs);
   }
 
   stop(): void {
-    this.#scheduler.cancel(this.#next);
+    this.#loop.scheduler.cancel(this.#next);
   }
 
   #scheduleSlice(pauseMs: number): void {
-    this.#next = this.#scheduler.after(pauseMs, () => this.#orFail(() => this.#runSlice()));
+    this.#next = this.#loop.scheduler.after(pauseMs, () => this.#loop.orFail(() => this.#runSlice()));
   }
 
   #runSlice(): void {
-    const {
-      executed,
-      counters: { untrackedWrites },
-    } = this.#kernel.view;
+    const { executed } = this.#kernel.view;
+    const { untrackedWrites } = this.#kernel.view.counters;
     if (!this.#isWalking) {
       if (this.#beganAt === executed) return this.#scheduleSlice(minDelayMs);
       this.#beganAt = executed;
     }
-    const begun = this.#scheduler.nowMs();
+    const begun = this.#loop.scheduler.nowMs();
     this.#isWalking = true;
-    while (this.#isWalking && this.#scheduler.nowMs() - begun < sliceMs)
+    while (this.#isWalking && this.#loop.scheduler.nowMs() - begun < sliceMs)
       this.#isWalking = this.#kernel.audit(sliceObjects);
-    const took = this.#scheduler.nowMs() - begun;
-    if (this.#kernel.view.counters.untrackedWrites > untrackedWrites) this.#found();
+    const took = this.#loop.scheduler.nowMs() - begun;
+    if (this.#kernel.view.counters.untrackedWrites > untrackedWrites) this.#loop.step({ kind: "tick" });
     this.#scheduleSlice(Math.max(minDelayMs, took * pausePerSlice));
   }
 }

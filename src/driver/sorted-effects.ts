@@ -18,12 +18,10 @@ const maxSliceMs = 20;
 /** The pause between two slices of a long merge. */
 const pauseMs = 1;
 
-export interface SortedEffectsPorts extends Pick<DriverLoop, "scheduler" | "step" | "orFail"> {
+export interface SortedEffectsPorts extends Pick<DriverLoop, "scheduler" | "step" | "orFail" | "keepsSegments"> {
   readonly reader: SortedFiles;
   /** The writes and merges of the present log, which is opened again after a hand-over that has failed. */
   jobs(): SortedJobs;
-  /** Whether another process is reading the directory. */
-  keepsFiles(): boolean;
 }
 
 export class SortedEffects {
@@ -46,11 +44,10 @@ export class SortedEffects {
   }
 
   merge(merge: SortedMerge): void {
-    const reading = { files: merge.files };
-    this.#reading.add(reading);
+    this.#reading.add(merge);
     this.#jobsFor(merge.into).merge(merge, (result) =>
       this.#later(() => {
-        this.#reading.delete(reading);
+        this.#reading.delete(merge);
         if (result !== null && !(result instanceof Error)) this.#ports.reader.merged(merge);
         this.removeUnneeded();
         this.#answer(merge.into, result);
@@ -78,7 +75,7 @@ export class SortedEffects {
   }
 
   removeUnneeded(): void {
-    if (this.#unneeded.size === 0 || this.#ports.keepsFiles()) return;
+    if (this.#unneeded.size === 0 || this.#ports.keepsSegments()) return;
     const read = new Set([...this.#reading].flatMap(({ files }) => files.map(({ number }) => number)));
     for (const number of this.#unneeded) {
       if (read.has(number)) continue;

@@ -32,11 +32,11 @@ export class StartSize {
   /** The kernel's `addedBytes` at the end of that sweep. */
   #sweptAtBytes: number | undefined;
   readonly #budgetBytes: number;
-  readonly #use: LoggedSizes;
+  readonly #use: () => LoggedSizes;
   readonly #limits: HeapLimits;
   readonly #maxBytes: number;
 
-  constructor(use: LoggedSizes, limits: HeapLimits, programBytes: number, budgetBytes = Infinity) {
+  constructor(use: () => LoggedSizes, limits: HeapLimits, programBytes: number, budgetBytes = Infinity) {
     this.#budgetBytes = budgetBytes;
     this.#use = use;
     this.#limits = limits;
@@ -51,8 +51,8 @@ export class StartSize {
 
   /** Call it while `isOverBudget`, from the end of the first sweep on. Only a later snapshot leaves out the keys that it moved. */
   swept(): void {
-    this.#sweptAtBytes ??= this.#use.addedBytes;
-    this.isOverBudget = (this.#use.snapshot?.addedBytes ?? -1) < this.#sweptAtBytes;
+    this.#sweptAtBytes ??= this.#use().addedBytes;
+    this.isOverBudget = (this.#use().snapshot?.addedBytes ?? -1) < this.#sweptAtBytes;
   }
 
   /**
@@ -60,22 +60,22 @@ export class StartSize {
    * start needed.
    */
   get baseBytes(): number {
-    const { snapshot } = this.#use;
+    const { snapshot } = this.#use();
     return snapshot === undefined ? (this.#loadedBytes ?? this.programBytes) : this.programBytes + snapshot.loadBytes;
   }
 
   /** The memory that a start needs for the records after the last snapshot. */
   get laterBytes(): number {
-    return this.#laterObjectBytes + this.#use.tableBytes - (this.#use.snapshot?.tableBytes ?? 0);
+    return this.#laterObjectBytes + this.#use().tableBytes - (this.#use().snapshot?.tableBytes ?? 0);
   }
 
   get #laterObjectBytes(): number {
-    return this.#use.addedBytes - (this.#use.snapshot?.addedBytes ?? 0);
+    return this.#use().addedBytes - (this.#use().snapshot?.addedBytes ?? 0);
   }
 
   /** How near the state itself is to what a start can load. A snapshot does not change that. */
   get level(): Pressure {
-    if (this.#use.snapshot === undefined) return "none";
+    if (this.#use().snapshot === undefined) return "none";
     const { baseBytes } = this;
     if (baseBytes >= inMargin(this.#limits, criticalShare)) return "critical";
     return baseBytes >= inMargin(this.#limits, fullShare) ? "full" : "none";
@@ -97,14 +97,14 @@ export class StartSize {
    * a start then holds little more than the running process, which has found room for the table.
    */
   hasRoomFor(bytes: number): boolean {
-    if (this.#use.snapshot !== undefined && this.#laterObjectBytes <= this.#limits.heapBytes / 64) return true;
+    if (this.#use().snapshot !== undefined && this.#laterObjectBytes <= this.#limits.heapBytes / 64) return true;
     return this.baseBytes + this.laterBytes + bytes <= inMargin(this.#limits, growthShare);
   }
 
   /** Whether a turn that adds `turnBytes` has to wait for a snapshot. It never does if a snapshot would change nothing. */
   mustWait(turnBytes: number): boolean {
     const { baseBytes, laterBytes } = this;
-    if (laterBytes === 0 && this.#use.snapshot !== undefined) return false;
+    if (laterBytes === 0 && this.#use().snapshot !== undefined) return false;
     return baseBytes + laterBytes + turnBytes >= this.#maxBytes;
   }
 }

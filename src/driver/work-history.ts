@@ -3,10 +3,11 @@
  * the bytes that new objects leave unused in V8's pages (fragmentation).
  */
 import type { KernelView } from "../kernel/kernel-view.ts";
-import type { RecentWork } from "./heap-pressure.ts";
 
-export class WorkHistory implements RecentWork {
+export class WorkHistory {
+  /** The bytes that one of the node's own tables will need when it next grows. */
   growthBytes = 0;
+  /** How many bytes of gaps in the engine's pages the work leaves for each byte that it uses. */
   gapRatio = 0;
   /** Gaps are averaged over about this many added bytes. */
   readonly #windowBytes: number;
@@ -21,6 +22,7 @@ export class WorkHistory implements RecentWork {
     this.#windowBytes = windowBytes;
   }
 
+  /** The bytes that the largest recent turn has added. */
   get turnBytes(): number {
     return Math.max(this.#largestBytes, this.#earlierLargestBytes);
   }

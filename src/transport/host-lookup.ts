@@ -5,23 +5,19 @@
 import { performance } from "node:perf_hooks";
 import type { LookupAddress, LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
-import { setImmediate } from "../base/timers-node.ts";
 
 /** How long an address is kept. A host that comes back under another address is found up to this much later. */
 const addressKeptMs = 5_000;
 /** How long a failed lookup is kept. Short, because the name of a container exists only while it runs. */
 const absenceKeptMs = 1_000;
 
-type Ask = (
-  name: string,
-  options: LookupOptions & { readonly all: true },
-  callback: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
-) => void;
+type Found = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
+type Ask = (name: string, options: LookupOptions & { readonly all: true }, callback: Found) => void;
 
 interface Known {
+  readonly answer: Promise<Parameters<Found>>;
+  /** Infinity while the name service is being asked. */
   readonly untilMs: number;
-  readonly error: NodeJS.ErrnoException | null;
-  readonly addresses: readonly LookupAddress[];
 }
 
 /**
@@ -30,36 +26,26 @@ interface Known {
  */
 export function rememberingLookup(ask?: Ask, nowMs: () => number = () => performance.now()): LookupFunction {
   const names = new Map<string, Known>();
-  const waiting = new Map<string, ((known: Known) => void)[]>();
-  const find = (name: string, options: LookupOptions, found: (known: Known) => void): void => {
-    const known = names.get(name);
-    if (known !== undefined && nowMs() < known.untilMs) {
-      setImmediate(found, known);
-      return;
-    }
-    const others = waiting.get(name);
-    if (others !== undefined) {
-      others.push(found);
-      return;
-    }
-    waiting.set(name, [found]);
+  const find = (name: string, options: LookupOptions): Known => {
+    const { promise, resolve } = Promise.withResolvers<Parameters<Found>>();
+    const known = { answer: promise, untilMs: Infinity };
     // Loaded on first use: most nodes dial IP addresses and never need it.
     const service = ask ?? process.getBuiltinModule("node:dns").lookup;
     service(name, { ...options, all: true }, (error, addresses) => {
-      const answer = { error, addresses, untilMs: nowMs() + (error === null ? addressKeptMs : absenceKeptMs) };
-      names.set(name, answer);
-      const all = waiting.get(name)!;
-      waiting.delete(name);
-      for (const each of all) each(answer);
+      known.untilMs = nowMs() + (error === null ? addressKeptMs : absenceKeptMs);
+      resolve([error, addresses]);
     });
+    return known;
   };
-  return (name, options, callback) =>
-    find(name, options, ({ error, addresses }) => {
+  return (name, options, callback) => {
+    if (nowMs() >= (names.get(name)?.untilMs ?? -Infinity)) names.set(name, find(name, options));
+    void names.get(name)!.answer.then(([error, addresses]) => {
       const first = addresses?.[0];
       if (error !== null || first === undefined) callback(error ?? notFound(name), "");
       else if (options.all === true) callback(null, [...addresses]);
       else callback(null, first.address, first.family);
     });
+  };
 }
 
 function notFound(name: string): NodeJS.ErrnoException {

@@ -4,7 +4,7 @@
  * of other nodes. The identity is one file in the data directory, readable only by its owner, and is on disk before
  * anybody can learn the key. A directory that had an identity never gets a new one.
  */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import { retryWhileHeld, syncDirectory } from "../system/files.ts";
@@ -92,13 +92,7 @@ function keep(directory: string, path: string, text: string): void {
   const temporary = `${path}.tmp`;
   try {
     rmSync(temporary, { force: true });
-    const file = openSync(temporary, "wx", 0o600);
-    try {
-      writeSync(file, text);
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
+    writeFileSync(temporary, text, { flag: "wx", mode: 0o600, flush: true });
     retryWhileHeld(() => renameSync(temporary, path));
     syncDirectory(directory);
   } catch (error) {

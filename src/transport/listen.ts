@@ -80,10 +80,7 @@ function listenError(error: Error & { readonly code?: string | undefined }, { ho
 }
 
 /** The warning for an error in `refused`: the node listens at some addresses of a name, but not at this one. */
-export function refusedAddressNote({ code, message }: MaceKenError): { level: "warn"; code: string; message: string } {
-  return {
-    level: "warn",
-    code,
-    message: `${message}: whoever chooses this address of the name does not reach this node`,
-  };
+export function refusedAddressNote(error: MaceKenError): { level: "warn"; code: string; message: string } {
+  const message = `${error.message}: whoever chooses this address of the name does not reach this node`;
+  return { level: "warn", code: error.code, message };
 }

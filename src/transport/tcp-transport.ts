@@ -3,6 +3,7 @@
  * small frames, and the number of connections is limited. The `Wire` (wire.ts), which makes the sockets, decides
  * whether connections are encrypted.
  */
+import { once } from "node:events";
 import type { AddressInfo, Server, Socket } from "node:net";
 import { setTimeout } from "../base/timers-node.ts";
 import { inObjectBytes } from "../codec/kept-bytes.ts";
@@ -59,11 +60,8 @@ export class TcpTransport implements Transport {
       (reason, from) => this.#events.turnedAway(reason, from),
     );
     server.maxConnections = connectionBounds().peers;
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      // Workers of node:cluster would otherwise share the port, also a free one.
-      server.listen({ port, host, exclusive: true }, resolve);
-    });
+    // Workers of node:cluster would otherwise share the port, also a free one.
+    await once(server.listen({ port, host, exclusive: true }), "listening");
     // From now on, a failed accept (no file descriptors left) loses only that connection and does not end the node.
     server.on("error", () => {});
     this.#servers.push(server);

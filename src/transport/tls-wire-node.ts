@@ -62,7 +62,8 @@ export function tlsWire({ keyPem, certificatePem }: NodeIdentity): Wire {
         port,
         lookup,
         checkServerIdentity: (): undefined => undefined,
-        ...serverName(host),
+        // Nodes ignore the host name, but without one Node would send `localhost`.
+        ...(!/^[\d.]+$|:/.test(host) && { servername: host }),
       });
       socket.setNoDelay(true);
       socket.once("secureConnect", () => {
@@ -82,9 +83,4 @@ function provedKey(socket: TLSSocket): string | undefined {
   return certificate === undefined
     ? undefined
     : keyFingerprint(certificate.publicKey.export({ type: "spki", format: "der" }));
-}
-
-/** The host name to send in the handshake. Nodes ignore it, but without one Node would send `localhost`. */
-function serverName(host: string): { servername?: string } {
-  return /^[\d.]+$|:/.test(host) ? {} : { servername: host };
 }

@@ -14,12 +14,7 @@ test("a turn that ran during a walk has another walk, also when none follows it"
     after: (_: number, action: () => void) => (next = action),
     cancel() {},
   };
-  new RollingAudit(
-    kernel as never,
-    scheduler as never,
-    (action) => action(),
-    () => {},
-  );
+  new RollingAudit(kernel as never, { scheduler, orFail: (action: () => void) => action(), step() {} } as never);
   const look = (): number => {
     next();
     return slices;

@@ -484,7 +484,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "work-filter",
   ],
   database: [
-    "both-clocks",
     "claim",
     "failures",
     "followed-log",

@@ -619,7 +619,7 @@ export const ofReplicatedLogs: readonly Mutant[] = [
   },
   {
     name: "standby-age-by-steady-clock",
-    file: "database/both-clocks.js",
+    file: "database/ports.js",
     invariant: "K1",
     find: "Math.max(now.steadyMs - steadyMs, now.wallMs - wallMs)",
     replace: "now.steadyMs - steadyMs",

@@ -7,7 +7,7 @@ import { ignoring, MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
-import { privateCopy } from "../../database/read-copy.ts";
+import { readCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { lostMs, type Machine, type MachinesTable } from "../../node/discovery/machines-table.ts";
 import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
@@ -84,7 +84,7 @@ async function rehearse(
   index: number,
   ifMixed: string | undefined,
 ): Promise<number | undefined> {
-  const copy = await privateCopy(url, nameOfPart(name, index)).catch(ignoring("MK_FILE_NOT_FOUND"));
+  const copy = await readCopy(url, nameOfPart(name, index), { isPrivate: true }).catch(ignoring("MK_FILE_NOT_FOUND"));
   if (copy === undefined) return undefined;
   try {
     return await tryOn(copy.directory);

@@ -6,11 +6,10 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { DecodeError } from "../../codec/reader.ts";
-import { longAgo, msSince } from "../../database/both-clocks.ts";
+import { longAgo, msSince, type DatabasePorts } from "../../database/ports.ts";
 import { inUse, pollMs, nameOfProcess, oneCopy, type OwnerSeen } from "../../database/claim.ts";
 import { type FollowedLog, HistoryChanged } from "../../database/followed-log.ts";
 import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
-import type { DatabasePorts } from "../../database/ports.ts";
 import type { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower } from "../../driver/kernel-follower.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";

@@ -224,7 +224,7 @@ export class HandOver {
     if (kernel.view.waitingRequests > 0) await this.#refusePostponed(http);
     if (kernel.view.waitingRequests > 0) {
       this.#phase = "serving";
-      driver.stay();
+      driver.forwarding?.stay();
       this.#node.effectGrace.reopen();
       this.#decided();
       http?.resume();
@@ -349,7 +349,7 @@ export class HandOver {
     const { driver, waitsForProgram } = this.#node;
     clearTimeout(this.#timeoutTimer);
     this.#phase = "begun";
-    for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
+    for (const [number, request] of driver.forwarding?.takeSendable() ?? []) this.#handRequest(number, request);
     if (waitsForProgram) this.#work = this.#watchProgram();
     const finished = Promise.withResolvers<void>();
     this.#node.moved(this.#forward, finished.promise);

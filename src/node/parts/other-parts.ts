@@ -85,7 +85,7 @@ export class OtherParts implements PartPorts, LiveParts {
     this.#watch = watch;
     const timer = setInterval(() => {
       if (!own.isReady || forwarding.isLeaving || driver.failure !== undefined) return;
-      driver.checkParts();
+      forwarding.checkContacts();
       void watch.check();
     }, checkEveryMs).unref();
     return () => clearInterval(timer);

@@ -43,7 +43,7 @@ export class LoggedSortedFiles implements SortedStorage {
       scheduler: scheduler as Scheduler,
       reader: this.reader,
       jobs: () => logged.log!.sorted,
-      keepsFiles: () => false,
+      keepsSegments: () => false,
       step: report,
       orFail: (action) => action(),
     });
