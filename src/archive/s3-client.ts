@@ -99,7 +99,7 @@ interface Response {
 export class BoundedRequest {
   readonly #controller = new AbortController();
   /** The options to pass to the client's `send`. */
-  readonly options = { abortSignal: this.#controller.signal };
+  readonly options: { readonly abortSignal: AbortSignal } = { abortSignal: this.#controller.signal };
   readonly #timer: NodeJS.Timeout;
   readonly #maxPauseMs: number;
   readonly #failed = Promise.withResolvers<never>();
