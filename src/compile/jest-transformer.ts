@@ -4,13 +4,12 @@
  * `maceken/commonjs`. Declares the few types of Jest that it uses, so that maceken does not depend on Jest.
  */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import { validateOptions } from "../base/options.ts";
 import { runtimeModule } from "./compile-for-bundler.ts";
-import { isRuntimeFile } from "./loader/runtime-files.ts";
+import { compilerVersion, isRuntimeFile } from "./loader/runtime-files.ts";
 import { compileModule } from "./module/compile-module.ts";
 import { detectFormat } from "./module/detect-format.ts";
 import { classPathOf } from "./text/class-path.ts";
@@ -69,6 +68,7 @@ export interface JestOptions {
 export function createTransformer(given: JestOptions): Required<Omit<Transformer, "createTransformer">> {
   validateOptions("maceken/jest", given, { after: ["a string", "a list"] });
   const { after } = given;
+  const version = compilerVersion();
   let earlier: Transformer | undefined;
   const [name, settings] = typeof after === "string" ? [after, {}] : after;
   const load = (rootDir: string): Transformer => {
@@ -99,7 +99,7 @@ export function createTransformer(given: JestOptions): Required<Omit<Transformer
       const types = isTypeScript(path) &&
         mayHaveServices(source) && [...readParameterTypes(parseTyped(path, source), textOfFile)];
       return createHash("sha1")
-        .update(JSON.stringify([ownHash(), after, key, types, path, options.supportsStaticESM]))
+        .update(JSON.stringify([version, after, key, types, path, options.supportsStaticESM]))
         .digest("hex");
     },
   };
@@ -136,13 +136,3 @@ function compile(
 }
 
 const commonJs = "maceken/commonjs";
-
-let text: string | undefined;
-
-/** A hash of this file for the cache key, so that a new version compiles everything again. */
-function ownHash(): string {
-  text ??= createHash("sha1")
-    .update(readFileSync(new URL(import.meta.url)))
-    .digest("hex");
-  return text;
-}

@@ -3,12 +3,13 @@
  * (next-loader.ts) for the modules of the Node.js server, so Next.js starts as usual, and its own code is not compiled.
  * Declares the few types of Next.js that it uses, so that maceken does not depend on it.
  */
-import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { join, relative } from "node:path";
+import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "../base/error.ts";
 import { buildUrl } from "../base/package-location-node.ts";
+
+import { compilerVersion, ownBuild } from "./loader/runtime-files.ts";
+import { installedVersion } from "./text/class-path.ts";
 
 interface WebpackConfig {
   readonly module: { readonly rules: object[] };
@@ -48,15 +49,14 @@ export function withMaceKen<T extends object>(config: T = {} as T): T {
     return (async (...given: unknown[]) => withMaceKen(await Reflect.apply(config, undefined, given))) as T;
   if (config instanceof Promise) return config.then(withMaceKen) as T;
   const { serverExternalPackages = [], outputFileTracingIncludes: traced, turbopack, webpack } = config as Settings;
-  const build = fileURLToPath(buildUrl);
   // The bundlers keep what the loader has made for as long as its options are the same.
-  const options = { version: readFileSync(new URL("compiler-version", buildUrl), "utf8") };
+  const options = { version: compilerVersion() };
   const use = [{ loader: fileURLToPath(new URL("bundle/next-loader.js", buildUrl)), options }];
   const files = { any: [{ path: scripts }, { path: components, content: /["']maceken["'/]/ }] };
   const rule = { condition: { all: ["node", { not: { path: leftOut } }, files] }, loaders: use };
   const rules = { ...turbopack?.rules, "*": [turbopack?.rules?.["*"] ?? [], rule].flat() };
   // A node loads some of its own files by their paths, which tracing does not follow.
-  const own = `${relative(process.cwd(), build).replaceAll("\\", "/")}/bundle/**`;
+  const own = `${relative(process.cwd(), ownBuild).replaceAll("\\", "/")}/bundle/**`;
   const settings: Settings = {
     serverExternalPackages: [...new Set([...serverExternalPackages, "maceken"])],
     outputFileTracingIncludes: { ...traced, "/**": [...(traced?.["/**"] ?? []), own] },
@@ -77,23 +77,13 @@ const minNextMajor = 16;
  * warning. Errors: MK_USAGE if an older one runs with Turbopack.
  */
 function takesRules(): boolean {
-  const version = installedNext();
+  const version = installedVersion("next", ".");
   if (version === undefined || !(Number.parseInt(version, 10) < minNextMajor)) return true;
   const message = `MaceKen needs Next.js ${minNextMajor} or later, and this is ${version}`;
   const remedy = "Run `npm install next@latest`. Until then, use webpack: leave out --turbopack.";
   if (process.env["TURBOPACK"]) throw new MaceKenError("MK_USAGE", `${message}. ${remedy}`, { remedy });
   process.emitWarning(`${message}. ${remedy}`, "MaceKenWarning");
   return false;
-}
-
-/** The installed version of Next.js; undefined if it cannot be resolved from the working directory. */
-function installedNext(): string | undefined {
-  try {
-    const file = createRequire(join(process.cwd(), "_")).resolve("next/package.json");
-    return (JSON.parse(readFileSync(file, "utf8")) as { readonly version?: string }).version;
-  } catch {
-    return undefined;
-  }
 }
 
 export default withMaceKen;

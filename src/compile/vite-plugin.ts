@@ -2,11 +2,10 @@
  * `maceken/vite`: adds the write barrier to what Vite, Rollup, Rolldown and tsdown build for the server, and to the
  * modules that Vitest runs. Declares the few types of Vite that it uses, so that maceken does not depend on Vite.
  */
-import { createRequire } from "node:module";
-import { join, resolve } from "node:path";
 import { parseSync } from "oxc-parser";
 import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bundler.ts";
 import type { CompiledModule } from "./module/compile-module.ts";
+import { installedVersion } from "./text/class-path.ts";
 import { avoidingGaps } from "./text/map-gaps.ts";
 import { isTypeScript } from "./text/module-format.ts";
 import { validateOptions } from "../base/options.ts";
@@ -105,18 +104,10 @@ function isJavaScript(code: string): boolean {
  */
 function processSettings(root: string): Settings["test"] {
   const each = { execArgv: ["--import", import.meta.resolve("maceken/register")] };
-  if (vitestVersion(root) >= 4) return each;
+  // A project that only builds has no Vitest.
+  const version = installedVersion("vitest", root);
+  if (version === undefined || Number.parseInt(version, 10) >= 4) return each;
   return { ...each, poolOptions: { forks: each, threads: each } };
-}
-
-/** Returns Infinity if Vitest is not installed, as in a project that only builds. */
-function vitestVersion(root: string): number {
-  try {
-    const { version } = createRequire(join(resolve(root), "_"))("vitest/package.json") as { version: string };
-    return Number.parseInt(version, 10);
-  } catch {
-    return Infinity;
-  }
 }
 
 export default maceken;

@@ -18,6 +18,7 @@ import {
   suspends,
   nodesIn,
   keyName,
+  offsetOfToken,
 } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
@@ -248,7 +249,7 @@ class AsyncModule {
     const name = method["computed"] === true ? `[${code.slice(key.start, key.end)}]` : keyName(key);
     const start = this.#compile(fn, name, definitions, owner);
     const named = method["computed"] === true ? code.lastIndexOf("[", key.start) : key.start;
-    const parameters = afterParameters(code, fn);
+    const parameters = offsetOfToken(code, ")", fn["params"].at(-1)?.end ?? fn.start + 1) + 1;
     const names = Array.from({ length: lengthOf(fn["params"]) }, (_, index) => `${this.#prefix}a${index}`);
     this.edits.push(
       { start: method.start, end: named, pieces: [] },
@@ -386,17 +387,6 @@ class AsyncModule {
     };
     return unit;
   }
-}
-
-/** The offset after the closing parenthesis of a method's parameters. */
-function afterParameters(code: string, fn: Node): number {
-  let at = (fn["params"] as Node[]).at(-1)?.end ?? fn.start + 1;
-  while (code[at] !== ")") {
-    if (code.startsWith("//", at)) at = code.indexOf("\n", at);
-    else if (code.startsWith("/*", at)) at = code.indexOf("*/", at) + 1;
-    at++;
-  }
-  return at + 1;
 }
 
 /**

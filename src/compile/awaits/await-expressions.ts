@@ -8,7 +8,7 @@
 import { bare, chainNext, type Node, keyName } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { continuationArgument } from "../text/continuations.ts";
-import type { Label, Piece, Slot } from "./step-text.ts";
+import { type Label, type Piece, type Slot, commaList } from "./step-text.ts";
 import { type StepWriter, use } from "./step-writer.ts";
 import { isSteady, render } from "./untouched-text.ts";
 
@@ -176,14 +176,6 @@ function operandsOfProperty(property: Node): Node[] {
   return property["computed"] === true ? [property["key"], property["value"]] : [property["value"]];
 }
 
-/** Writes the code that `then` adds so that it only runs if `test` is true. */
-function when(writer: StepWriter, test: readonly Piece[], then: () => void): void {
-  const end = writer.label();
-  writer.jumpUnless(test, end);
-  then();
-  writer.markLabel(end);
-}
-
 /** For each operator, the condition under which the right side is evaluated. */
 const needsRight: Readonly<Record<string, (slot: Slot) => Piece[]>> = {
   "&&": (slot) => [use(slot)],
@@ -194,20 +186,14 @@ const needsRight: Readonly<Record<string, (slot: Slot) => Piece[]>> = {
 function logical(writer: StepWriter, node: Node): Piece[] {
   const slot = writer.temporary(node, "value");
   writer.set(slot, lower(writer, node["left"]));
-  when(writer, needsRight[node["operator"] as string]!(slot), () => writer.set(slot, lower(writer, node["right"])));
+  writer.branch(needsRight[node["operator"] as string]!(slot), () => writer.set(slot, lower(writer, node["right"])));
   return [use(slot)];
 }
 
 function conditional(writer: StepWriter, node: Node): Piece[] {
   const slot = writer.temporary(node, "value");
-  const otherwise = writer.label();
-  const end = writer.label();
-  writer.jumpUnless(lower(writer, node["test"]), otherwise);
-  writer.set(slot, lower(writer, node["consequent"]));
-  writer.jump(end);
-  writer.markLabel(otherwise);
-  writer.set(slot, lower(writer, node["alternate"]));
-  writer.markLabel(end);
+  const choose = (branch: Node) => (): void => writer.set(slot, lower(writer, branch));
+  writer.branch(lower(writer, node["test"]), choose(node["consequent"]), choose(node["alternate"]));
   return [use(slot)];
 }
 
@@ -237,7 +223,7 @@ function assignment(writer: StepWriter, node: Node): Piece[] {
   const short = needsRight[operator.slice(0, -1)];
   if (short === undefined)
     return ["(", ...target(), "=", use(old), operator.slice(0, -1), "(", ...lower(writer, node["right"]), "))"];
-  when(writer, short(old), () => writer.set(old, [...target(), "=", ...lower(writer, node["right"])]));
+  writer.branch(short(old), () => writer.set(old, [...target(), "=", ...lower(writer, node["right"])]));
   return [use(old)];
 }
 
@@ -294,7 +280,7 @@ function operandsOf(link: Node): Node[] {
 
 function list(writer: StepWriter, nodes: readonly Node[]): Piece[] {
   const texts = lowerAll(writer, nodes);
-  return nodes.flatMap((node, index) => [...(index === 0 ? [] : [","]), ...(texts.get(node) ?? render(writer, node))]);
+  return commaList(nodes.map((node) => texts.get(node) ?? render(writer, node)));
 }
 
 /** Ends the chain with undefined if `value`, or its `member`, is null or undefined. */

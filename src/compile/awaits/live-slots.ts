@@ -4,7 +4,15 @@
  * backwards through the instructions until it reaches a fixed point. Sets of slots (the function's variables and
  * temporaries) are the bits of a bigint.
  */
-import { type Instruction, type Label, labelsOf, type Slot, slotsOf } from "./step-text.ts";
+import {
+  type Instruction,
+  type Label,
+  labelsOf,
+  type Slot,
+  slotsOf,
+  withNeededSlots,
+  type LabelUse,
+} from "./step-text.ts";
 
 export interface WaitFacts {
   /** Slots that are needed after the wait, including functions that are created again. */
@@ -38,14 +46,13 @@ export class Flow {
     this.reached = this.#reach();
   }
 
-  #edgesFrom({ kind, text, to, handler }: Instruction, at: number): Edge[] {
-    const edges: Edge[] = [];
-    const add = (next: number, sets: readonly Slot[] = []): number => edges.push({ to: next, sets: bitsOf(sets) });
-    if (kind !== "jump" && kind !== "end" && at + 1 < this.instructions.length) add(at + 1);
-    if (kind === "jump" || kind === "branch") add(this.#positions.get(to!)!);
-    for (const { label, sets } of labelsOf(text)) add(this.#positions.get(label)!, sets);
-    if (handler !== undefined && kind !== "label" && kind !== "jump") add(this.#positions.get(handler)!);
-    return edges;
+  #edgesFrom(instruction: Instruction, at: number): Edge[] {
+    const jumps = jumpsOf(instruction).map(({ label, sets = [] }) => ({
+      to: this.#positions.get(label)!,
+      sets: bitsOf(sets),
+    }));
+    const goesOn = instruction.kind !== "jump" && instruction.kind !== "end" && at + 1 < this.instructions.length;
+    return goesOn ? [{ to: at + 1, sets: 0n }, ...jumps] : jumps;
   }
 
   #reach(): Set<number> {
@@ -61,21 +68,13 @@ export class Flow {
 
   /** Labels to which reachable instructions jump, including handlers. */
   usedLabels(): Set<Label> {
-    const used = new Set<Label>();
-    for (const at of this.reached) {
-      const { kind, text, to, handler } = this.instructions[at]!;
-      if (kind === "jump" || kind === "branch") used.add(to!);
-      if (kind !== "label" && kind !== "jump" && handler !== undefined) used.add(handler);
-      for (const { label } of labelsOf(text)) used.add(label);
-    }
-    return used;
+    return new Set([...this.reached].flatMap((at) => jumpsOf(this.instructions[at]!)).map(({ label }) => label));
   }
 
   /** `hasValue`: whether the slot is a variable that certainly has its value when control arrives at the wait. */
   waits(slots: readonly Slot[], hasValue: (slot: Slot, wait: Instruction) => boolean): Map<Instruction, WaitFacts> {
-    const needs = neededBy(slots);
     const { instructions } = this;
-    const used = instructions.map(({ text }) => slotsOf(text).reduce((bits, { index }) => bits | needs[index]!, 0n));
+    const used = instructions.map(({ text }) => bitsOf(withNeededSlots(slotsOf(text))));
     const before: bigint[] = instructions.map(() => 0n);
     for (let changed = true; changed;) {
       changed = false;
@@ -83,9 +82,7 @@ export class Flow {
         if (!this.reached.has(at)) continue;
         const { sets, handler } = instructions[at]!;
         const onThrow = handler === undefined ? 0n : before[this.#positions.get(handler)!]!;
-        let live = this.#after(at, before);
-        for (const { index } of sets) live &= ~(1n << BigInt(index));
-        live |= used[at]! | onThrow;
+        const live = (this.#after(at, before) & ~bitsOf(sets)) | used[at]! | onThrow;
         if (live !== before[at]) {
           before[at] = live;
           changed = true;
@@ -145,29 +142,18 @@ export class Flow {
   }
 }
 
+/** The labels at which control may arrive from the instruction, including its handler. */
+function jumpsOf({ kind, text, to, handler }: Instruction): LabelUse[] {
+  const jumps = labelsOf(text);
+  if (kind === "jump" || kind === "branch") jumps.unshift({ label: to! });
+  if (handler !== undefined && kind !== "label" && kind !== "jump") jumps.push({ label: handler });
+  return jumps;
+}
+
 function bitsOf(slots: readonly Slot[]): bigint {
   return slots.reduce((bits, { index }) => bits | (1n << BigInt(index)), 0n);
 }
 
 function has(bits: bigint, { index }: Slot): boolean {
   return (bits & (1n << BigInt(index))) !== 0n;
-}
-
-/**
- * For each slot, its own bit. For a function that is created again, also the bits of everything that the function
- * needs.
- */
-function neededBy(slots: readonly Slot[]): bigint[] {
-  const needs = slots.map(({ index }) => 1n << BigInt(index));
-  for (let changed = true; changed;) {
-    changed = false;
-    for (const { index, remake } of slots) {
-      if (remake === undefined) continue;
-      const all = slotsOf(remake).reduce((bits, slot) => bits | needs[slot.index]!, needs[index]!);
-      if (all === needs[index]) continue;
-      needs[index] = all;
-      changed = true;
-    }
-  }
-  return needs;
 }

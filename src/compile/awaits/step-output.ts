@@ -18,9 +18,9 @@ import {
   labelsOf,
   type Piece,
   type Slot,
-  slotsOf,
   type Temporary,
   isSlotUse,
+  withNeededSlots,
 } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
@@ -266,10 +266,8 @@ export class StepPrinter {
   #endRedo(instruction: Instruction, number: number): Slot[] {
     const { names } = this.#writer.unit;
     const { live, unused } = this.#facts.get(instruction)!;
-    const used = new Set(instruction.text.filter(isSlotUse).map(({ slot }) => slot));
-    // The loop also visits the slots that it adds.
-    for (const { remake = [] } of used) for (const slot of slotsOf(remake)) used.add(slot);
-    const operands = [...used].filter((slot) => slot.remake === undefined || slot.isPerIteration);
+    const used = withNeededSlots(instruction.text.filter(isSlotUse).map(({ slot }) => slot));
+    const operands = used.filter((slot) => slot.remake === undefined || slot.isPerIteration);
     const markOf = (slot: Slot): string => (unused.includes(slot) ? "~" : live.has(slot) && !slot.remake ? "" : "!");
     const hasInnerAwait = instruction.text.includes(names.value);
     this.#operands[number] = hasInnerAwait ? [`!${names.value}`] : operands.map((slot) => markOf(slot) + slot.name);

@@ -70,11 +70,11 @@ export interface Instruction {
   readonly text: readonly Piece[];
   /** The slots that the instruction overwrites. */
   readonly sets: readonly Slot[];
-  readonly to: Label | undefined;
+  readonly to?: Label;
   readonly handler: Label | undefined;
   /** For `wait`: the `await` or `for await`, or the loop whose iterator is being closed. */
-  readonly awaits: Node | undefined;
-  readonly isClosing: boolean;
+  readonly awaits?: Node;
+  readonly isClosing?: boolean;
   /** Whether the instruction is inside a `catch` or `finally` block. */
   readonly isInBlock: boolean;
   /** Whether a block around the instruction may end its error. */
@@ -108,4 +108,16 @@ export function slotsOf(text: readonly Piece[]): Slot[] {
 
 export function labelsOf(text: readonly Piece[]): LabelUse[] {
   return text.filter((piece) => typeof piece === "object" && "label" in piece);
+}
+
+/** The slots, and everything that the functions among them need when they are created again. */
+export function withNeededSlots(slots: readonly Slot[]): Slot[] {
+  const needed = new Set(slots);
+  // The loop also visits the slots that it adds.
+  for (const { remake = [] } of needed) for (const slot of slotsOf(remake)) needed.add(slot);
+  return [...needed];
+}
+
+export function commaList(texts: readonly (readonly Piece[])[]): Piece[] {
+  return texts.flatMap((text, index) => (index === 0 ? text : [",", ...text]));
 }

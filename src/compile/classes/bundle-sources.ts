@@ -6,12 +6,15 @@ import { SourceMap, type SourceMapPayload } from "node:module";
 import { dirname, extname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
-import { SourceStamps } from "../lists/source-stamps.ts";
 import { forEachChild, isFunction, type Node } from "../text/ast.ts";
 import { classPathOf, nearestPackage } from "../text/class-path.ts";
 import { earlierMapOf } from "../text/earlier-map.ts";
 import { Lines } from "../text/lines.ts";
 import { type ClassName, classNamesOf } from "./class-names.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { isTypeScript } from "../text/module-format.ts";
+import { stripTypes } from "../text/strip-types.ts";
+import { findListCalls, type ListCall, stampsOf, textOfStamp } from "../lists/list-stamps.ts";
 
 /** A position in a source. Line and column count from zero. */
 interface OriginalPosition {
@@ -191,5 +194,43 @@ class OriginalClasses {
   privateAt(line: number, column: number): string | undefined {
     const text = this.#text.slice(this.#lines.offsetOf(line, column));
     return /^(?:(?:static|async|get|set|\*)\s*)*#([\p{ID_Continue}$]+)/u.exec(text)?.[1];
+  }
+}
+
+// The stamps of the lists in one source of a bundle that was built without our plugin. A minifier has rewritten their functions, so they
+// are stamped from the text in the source map.
+
+class SourceStamps {
+  readonly #lines: Lines;
+  readonly #calls: readonly ListCall[];
+  readonly #stamps: readonly (string | undefined)[];
+
+  constructor(filename: string, text: string) {
+    this.#lines = new Lines(text);
+    this.#calls = findListCalls(parse(filename, text));
+    const script = withoutTypes(filename, text);
+    const stamps = [...stampsOf(parse("script.jsx", script)).values()];
+    this.#stamps =
+      stamps.length === this.#calls.length ? stamps.map((stamp) => stamp && textOfStamp(stamp, false)) : [];
+  }
+
+  /** The stamp of the call around this position. */
+  at(line: number, column: number): string | undefined {
+    const offset = this.#lines.offsetOf(line, column);
+    return this.#stamps[this.#calls.findLastIndex(({ call }) => call.start <= offset && offset < call.end)];
+  }
+}
+
+function parse(filename: string, text: string): Node {
+  return parseSync(filename, text).program as unknown as Node;
+}
+
+/** Empty if the source has syntax that only its bundler knows. */
+function withoutTypes(filename: string, text: string): string {
+  try {
+    return isTypeScript(filename) ? stripTypes(text, filename, "module").code : text;
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return "";
   }
 }

@@ -8,24 +8,23 @@
  * compiler keeps a private field (side-tables.ts). A class's *note* has its original names, if it is in a bundle
  * (restore-names.ts).
  */
-import { contractVersion } from "../../base/compiler-contract.ts";
+import { contractVersion, type ValueKind } from "../../base/compiler-contract.ts";
 import { upgradedInfoOf } from "../lists/upgraded-accesses.ts";
-import { bare, isFunction, type Node, privateMembers, type TextRange, keyName } from "../text/ast.ts";
-import { FlatText } from "../text/flat-text.ts";
+import { bare, isFunction, type Node, privateMembers, type TextRange, keyName, constructorOf } from "../text/ast.ts";
+import { flatTextOf } from "../text/flat-text.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import type { ModuleState } from "../writes/module-state.ts";
 import { type ClassName, classNamesOf } from "./class-names.ts";
 import { skipWhileReviving } from "./class-revival.ts";
-import { firstStatements } from "./constructor-fields.ts";
+import { firstStatements, bareVariables, type FieldStatement } from "./constructor-fields.ts";
 import { constantsOf, constructorWrites, type ConstructorWrites, noConstructorWrites } from "./constructor-writes.ts";
 import { LoweredModule } from "./lowered-module.ts";
 import type { ModuleOwner } from "./module-scope.ts";
-import { type PersistentField, persistentFields } from "./persistent-fields.ts";
 import { type ClassNote, noteOf } from "./restore-names.ts";
 import { type SideTable, SideTables } from "./side-tables.ts";
 import { isUniform } from "./uniform-values.ts";
-import { valueKindOf } from "./value-kinds.ts";
 import { isLiteralVolatile, mentionsSuper, misplaced, type VolatileField, volatileFields } from "./volatile-fields.ts";
+import { freeNames, localNames } from "../text/scopes.ts";
 
 /** What the heap learns about a class. */
 interface ClassContents {
@@ -38,7 +37,7 @@ interface ClassContents {
 
 /** The module whose classes are registered. */
 export interface RegisteredModule {
-  /** An expression that describes this load of the module (module/module-load.ts). */
+  /** An expression that describes this load of the module (module/compile-module.ts). */
   readonly load?: string | undefined;
   readonly program: Node;
   /** Classes are registered as `classPath#ClassName`. */
@@ -52,26 +51,21 @@ export interface RegisteredModule {
 
 export class ClassRegistration {
   readonly #state: ModuleState;
-  readonly #classPath: string;
-  readonly #load: string | undefined;
-  readonly #types: RegisteredModule["types"];
+  readonly #input: RegisteredModule;
   readonly #volatile: MacekenImports;
   readonly #module: LoweredModule;
-  readonly #flatText: FlatText;
   /** The module's constants. Undefined for a library, whose constructors do not matter. */
   readonly #constants: ReadonlyMap<string, Node> | undefined;
   /** Calls of `volatile` that have already been handled: they mark a field, or are known not to. */
   readonly #handledCalls = new Set<Node>();
   #names: ReadonlyMap<Node, ClassName> | undefined;
 
-  constructor(state: ModuleState, { program, classPath, comments, owner, load, types }: RegisteredModule) {
+  constructor(state: ModuleState, input: RegisteredModule) {
+    const { program, owner } = input;
     this.#state = state;
-    this.#classPath = classPath;
-    this.#load = load;
-    this.#types = types;
+    this.#input = input;
     this.#volatile = importsOf(program, "volatile");
     this.#module = new LoweredModule(program, state.code);
-    this.#flatText = new FlatText(state.code, comments);
     this.#constants = owner === "library" ? undefined : constantsOf(program);
   }
 
@@ -84,8 +78,9 @@ export class ClassRegistration {
   /** `isLocal`: a function makes the class. `addBarrier` must write the barrier into the class. */
   register(definition: Node, isLocal: boolean, addBarrier: () => void): void {
     const state = this.#state;
+    const { program, classPath, comments, load } = this.#input;
     // Most modules have no classes.
-    this.#names ??= classNamesOf(state.functions[0]!.node, state.code, this.#classPath);
+    this.#names ??= classNamesOf(program, state.code, classPath);
     const names = this.#names.get(definition)!;
     const note = noteOf(definition);
     const block = state.edits.close(definition["body"].start + 1, "");
@@ -95,19 +90,19 @@ export class ClassRegistration {
     // has put around them.
     const since = state.edits.mark();
     addBarrier();
-    const repeat = (values: readonly Node[]): string[] => state.edits.render(values, since, this.#flatText.of(values));
-    const name = note.name ?? `${this.#classPath}#${names.name}`;
+    const repeat = (values: readonly Node[]): string[] =>
+      state.edits.render(values, since, flatTextOf(state.code, comments, values));
+    const name = note.name ?? `${classPath}#${names.name}`;
     const pieces = infoPieces(state, contents, repeat, isLocal);
     if (this.#constants !== undefined) pieces.push(...kindPieces(contents.fields));
-    const upgraded = upgradedInfoOf(definition, state.functions[0]!.node);
+    const upgraded = upgradedInfoOf(definition, program);
     if (upgraded !== undefined) pieces.push(`upgraded:${upgraded}`);
-    const types = this.#types?.get(definition);
+    const types = this.#input.types?.get(definition);
     if (types !== undefined) pieces.push(`types:${JSON.stringify(types)}`);
-    const info = withNote(pieces, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
+    const info = withNote(pieces, note, contents.tables.renamed, name, `${classPath}#${names.former}`);
     const path = JSON.stringify(name.slice(0, name.lastIndexOf("#")));
     const source = JSON.stringify(`bundled:${note.source}`);
-    const begin =
-      note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),{file:${source},load:${this.#load}});`;
+    const begin = note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),{file:${source},load:${load}});`;
     block.text = `static{${begin}${state.use("r")}(this,${JSON.stringify(name)},${info ?? "void 0"},${contractVersion});${staticText}}`;
   }
 
@@ -277,4 +272,94 @@ function mayNameSymbol(member: Node): boolean {
     member["computed"] === true &&
     member["key"].type !== "Literal"
   );
+}
+
+// Says which kind of collection the initialiser of a field makes, if its text shows that. A start compares it with what
+// stored objects have in the field (heap/loading/field-risks.ts).
+
+const kindOfMaker: ReadonlyMap<string, ValueKind> = new Map([
+  ["Array", "array"],
+  ["Array.from", "array"],
+  ["Array.of", "array"],
+  ["Map", "Map"],
+  ["Set", "Set"],
+  ["Object.fromEntries", "record"],
+]);
+
+function valueKindOf(value: Node): ValueKind | undefined {
+  const node = bare(value);
+  if (isFunction(node)) return "function";
+  if (node.type === "ArrayExpression") return "array";
+  if (node.type === "ObjectExpression") return "record";
+  if (node.type !== "NewExpression" && node.type !== "CallExpression") return undefined;
+  const { name, object, property } = node["callee"] as Node;
+  const maker: string = name ?? `${object?.name}.${property?.name}`;
+  return maker === "Object.create" && node["arguments"][0]?.raw === "null" ? "record" : kindOfMaker.get(maker);
+}
+
+// Lists the instance fields of a class that are stored and whose names are not computed, with their initialisers. Objects
+// that an earlier version stored may lack some of them, and get them from these initialisers.
+
+interface PersistentField {
+  /** Includes the "#" of private names. */
+  readonly key: string;
+  readonly value: Node | null;
+  /** Variables without values that the initialiser uses: a compiler puts intermediate results there. */
+  readonly temporaries: readonly string[];
+  /** Whether only the constructor shows that the class has this public field. */
+  readonly isAssigned: boolean;
+  /** Whether the field is not declared, but the program's own constructor always sets it to this value. */
+  readonly isMade?: true;
+}
+
+/**
+ * `first`: the statements with which the constructor begins. They count as declarations if the compiler of the module
+ * has turned fields into such statements. `tables`: the WeakMaps in which that compiler keeps private fields.
+ * `volatiles`: the fields that are not stored.
+ */
+function persistentFields(
+  definition: Node,
+  volatiles: readonly VolatileField[],
+  tables: SideTables,
+  first: readonly FieldStatement[],
+  module: LoweredModule,
+  writes: ConstructorWrites,
+): PersistentField[] {
+  const fields = new Map<string, PersistentField>();
+  const isVolatile = (name: string): boolean => volatiles.some(({ key }) => key === name);
+  for (const member of definition["body"].body as Node[]) {
+    if (member.type !== "PropertyDefinition" || member["static"] || member["computed"]) continue;
+    const name = keyName(member["key"]);
+    if (!isVolatile(name)) fields.set(name, { key: name, value: member["value"], temporaries: [], isAssigned: false });
+  }
+  const constructor = constructorOf(definition);
+  if (constructor === undefined) return [...fields.values()];
+  const local = localNames(constructor);
+  const temporaries = bareVariables(constructor);
+  for (const statement of first) {
+    const { key, table, isDeclared } = statement;
+    const value = tables.valueOf(statement);
+    const side = tables.at(table);
+    const name = key ?? side?.name;
+    if (name === undefined || side?.constant !== undefined || isVolatile(name)) continue;
+    if (!isDeclared && !module.assignsFields) continue;
+    const known = fields.get(name);
+    // A declaration with a value takes precedence over later assignments by the program.
+    if (known !== undefined && !known.isAssigned && side === undefined && known.value !== null) continue;
+    const used = value === null ? [] : [...freeNames(value)].filter((each) => local.has(each));
+    const isPrivate = name.startsWith("#");
+    if (used.every((each) => temporaries.has(each)))
+      fields.set(name, { key: name, value, temporaries: used, isAssigned: !isPrivate && (known?.isAssigned ?? true) });
+    else if ((isPrivate || isDeclared) && known === undefined)
+      fields.set(name, { key: name, value: null, temporaries: [], isAssigned: !isPrivate });
+  }
+  for (const [name, value] of writes.fields) {
+    const known = fields.get(name);
+    if (value === null || isVolatile(name)) continue;
+    if (known === undefined) {
+      if (!name.startsWith("#"))
+        fields.set(name, { key: name, value, temporaries: [], isAssigned: false, isMade: true });
+    } else if (known.value === null) fields.set(name, { ...known, value });
+  }
+  return [...fields.values()];
 }

@@ -2,7 +2,7 @@
  * Finds the fields that a constructor makes by statements. Compilers write such statements for fields that the target
  * does not have: `this.total = 0`, `__publicField(this, "total", 0)`, `_value.set(this, 0)`,
  * `_class_private_field_init(this, _value, { writable: true, value: 0 })`. Only the form of a statement counts, because
- * minified helpers have other names. side-tables.ts and persistent-fields.ts use what was found.
+ * minified helpers have other names. side-tables.ts and class-registration.ts use what was found.
  *
  * A private field may be in a *side table* (a WeakMap by object) or in a *hidden*, non-enumerable property. A *cell* is
  * an object `{ writable: true, value }` around its value.

@@ -5,7 +5,7 @@
  */
 import MagicString from "magic-string";
 import { retiredKey } from "../../base/frame-class.ts";
-import { bare, forEachChild, isClass, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isClass, type Node, privateMembers } from "../text/ast.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 
 interface ClassScope {
@@ -15,11 +15,10 @@ interface ClassScope {
 
 export function retireModule(code: string, program: Node): string {
   const output = new MagicString(code);
-  const classes = new Set<string>();
-  for (const statement of program["body"] as Node[]) {
-    const declared: Node | null = statement.type.startsWith("Export") ? statement["declaration"] : statement;
-    if (declared?.type === "ClassDeclaration" && declared["id"] !== null) classes.add(declared["id"].name);
-  }
+  const declarations = (program["body"] as Node[]).map((statement): Node => statement["declaration"] ?? statement);
+  const classes = new Set(
+    declarations.flatMap(({ type, id }): string => (type === "ClassDeclaration" && id !== null ? id.name : [])),
+  );
   const symbolOf = (scopes: readonly ClassScope[], name: string): string | undefined => {
     const scope = scopes.findLast(({ privates }) => privates.has(name));
     return scope === undefined || !classes.has(scope.name)
@@ -38,9 +37,7 @@ export function retireModule(code: string, program: Node): string {
   };
   const visit = (node: Node, scopes: readonly ClassScope[]): void => {
     if (isClass(node)) {
-      const privates = new Set<string>();
-      for (const { key, static: isStatic } of node["body"].body as Node[])
-        if (key?.type === "PrivateIdentifier" && isStatic !== true) privates.add(key.name);
+      const privates = new Set<string>(privateMembers(node).map(({ key }) => key.name));
       if (node["superClass"] !== null) visit(node["superClass"], scopes);
       // Only this module uses classes that are not at its top level, and their objects, so those stay as they are.
       const name = scopes.length === 0 && node.type === "ClassDeclaration" ? (node["id"]?.name ?? "") : "";

@@ -6,7 +6,8 @@ import { type FunctionTree, propertyNameOf } from "./function-tree.ts";
 export type CallEffect = "reads" | "changes" | "unknown";
 
 // Stamps depend on these names, so they are not taken from the prototypes of the running version of Node.
-const describingMethods =
+/** The result of these contains no object of their receiver. */
+export const describingMethods: ReadonlySet<string> =
   wordsOf(`charAt charCodeAt codePointAt endsWith includes indexOf join lastIndexOf localeCompare match
   normalize padEnd padStart repeat replace replaceAll split startsWith substring toFixed toISOString toLocaleLowerCase
   toLocaleUpperCase toLowerCase toString toUpperCase trim trimEnd trimStart getTime getDate getDay getFullYear getHours
@@ -46,11 +47,6 @@ export function effectOfCall(tree: FunctionTree, node: Node): CallEffect | undef
 function isDropped(tree: FunctionTree, value: Node): boolean {
   const parent = tree.parentOf(value);
   return parent.type === "ChainExpression" ? isDropped(tree, parent) : parent.type === "ExpressionStatement";
-}
-
-/** Whether the result of a method of this name contains no object of its receiver. */
-export function returnsNoObject(method: string): boolean {
-  return describingMethods.has(method);
 }
 
 /** Returns `a` for `a.b(c).d`. */

@@ -5,7 +5,8 @@ import { declaredFormat } from "../text/module-format.ts";
 import { warningsIn } from "../text/warnings.ts";
 import { CompileCache } from "./cache.ts";
 import { reachableModules } from "./reachable-modules.ts";
-import { compilerVersion, SourceCompiler } from "./source-compiler.ts";
+import { compilerVersion } from "./runtime-files.ts";
+import { SourceCompiler } from "./source-compiler.ts";
 
 export interface CompiledAhead {
   readonly modules: number;

@@ -3,6 +3,7 @@
  * through it, and the packages that the compiler uses. The service library is part of the build, which has already
  * compiled it. Next.js is left out too: its many megabytes would dominate the start, and it never sees a node's state.
  */
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { buildUrl } from "../../base/package-location-node.ts";
 
@@ -16,4 +17,12 @@ export function isOwnFile(filename: string): boolean {
 
 export function isRuntimeFile(filename: string): boolean {
   return isOwnFile(filename) || leftOut.test(filename);
+}
+
+/**
+ * Identifies the compiler, so that a new one does not use what an old one put into a cache. The build has written it
+ * (scripts/build.mjs), so that it stays the same wherever the package is copied to.
+ */
+export function compilerVersion(): string {
+  return readFileSync(new URL("compiler-version", buildUrl), "utf8");
 }

@@ -2,10 +2,8 @@
  * Turns a file's text into the text that Node runs, using the cache. The compiler and its parser are only loaded at the
  * first cache miss, so a program that was compiled before starts without them. Synchronous, because CommonJS is.
  */
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, relative, resolve } from "node:path";
-import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
 import { classPathOf, packageOfModule } from "../text/class-path.ts";
 import { contentHash, noteLoadedCode, noteLoadedHelper } from "../../base/hash.ts";
@@ -17,11 +15,6 @@ import { textOfFile } from "../types/type-files.ts";
 import type { CacheEntry, CompileCache } from "./cache.ts";
 
 type Compiler = typeof import("./compiler.ts");
-
-export interface RunnableSource {
-  readonly format: ModuleFormat;
-  readonly code: string;
-}
 
 export interface SourceCompilerOptions {
   /** See `compilerVersion`. */
@@ -46,7 +39,7 @@ export class SourceCompiler {
    * If `format` is undefined, the syntax decides. `isRetired`: the module belongs to an earlier version of the app
    * (classes/retired-module.ts). Throws MK_COMPILE_FAILED.
    */
-  compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
+  compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): CacheEntry {
     const { version, earlierMaps, keptSources } = this.#options;
     const source = keptSources?.[filename] ?? found;
     const hash = noteLoadedCode(source);
@@ -130,12 +123,4 @@ function hashOf(text: string | undefined): string {
 function sampleOf(source: string): string {
   const middle = source.length >> 1;
   return `${source.length} ${source.slice(middle, middle + 20)} ${source.slice(-20)}`;
-}
-
-/**
- * Identifies the compiler, so that a new one does not use what an old one put into the cache. The build has written it
- * (scripts/build.mjs), so that it stays the same wherever the package is copied to.
- */
-export function compilerVersion(): string {
-  return readFileSync(new URL("compiler-version", buildUrl), "utf8");
 }

@@ -6,6 +6,7 @@
 import { bare, type Node, nodesIn } from "../text/ast.ts";
 import { importsOf, isCallOf } from "../text/maceken-imports.ts";
 import type { ModuleState } from "../writes/module-state.ts";
+import { ModuleNames } from "../awaits/module-names.ts";
 
 // The guard needs no name of its module, and does nothing without the runtime, so a function's text still runs in a worker or a
 // browser. lists/rebuild/list-identity.ts recognises both texts.
@@ -54,22 +55,10 @@ function findListFunctions(program: Node): Set<Node> {
   const found = new Set<Node>();
   const imports = importsOf(program, "list");
   if (imports.functions.size + imports.namespaces.size === 0) return found;
-  const declared = topLevelValues(program);
+  const declared = new ModuleNames(program).functions;
   for (const call of nodesIn(program, (node) => isCallOf("list", node, imports) && node["arguments"].length > 0)) {
     const given = bare(call["arguments"][0]);
     found.add(declared.get(given["name"]) ?? given);
   }
   return found;
-}
-
-function topLevelValues(program: Node): Map<string, Node> {
-  const values = new Map<string, Node>();
-  for (const statement of program["body"] as Node[]) {
-    const node: Node = statement["declaration"] ?? statement;
-    if (node.type === "FunctionDeclaration" && node["id"] !== null) values.set(node["id"].name, node);
-    if (node.type !== "VariableDeclaration") continue;
-    for (const { id, init } of node["declarations"] as Node[])
-      if (id.type === "Identifier" && init !== null) values.set(id.name, bare(init));
-  }
-  return values;
 }

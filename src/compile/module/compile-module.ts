@@ -3,7 +3,6 @@
  * back to the text that the user wrote. It caches nothing, and reads no files but source maps and those that
  * declare the types of parameters. Loaders and bundler plugins build on it.
  */
-import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import MagicString from "magic-string";
 import { parseSync } from "oxc-parser";
 import { makeDurable } from "../awaits/async-functions.ts";
@@ -12,7 +11,7 @@ import { retireModule } from "../classes/retired-module.ts";
 import { stampCallbacks } from "../lists/callback-stamps.ts";
 import { stampInsertionsOf } from "../lists/list-stamps.ts";
 import type { Node, TextRange } from "../text/ast.ts";
-import { compileError, Refusal } from "../text/compile-error.ts";
+import { type CompileErrorCode, compileError, Refusal } from "../text/compile-error.ts";
 import type { Decorators } from "../text/decorators.ts";
 import { Edits } from "../text/edits.ts";
 import { Lines } from "../text/lines.ts";
@@ -25,9 +24,9 @@ import { type ReadFile, textOfFile } from "../types/type-files.ts";
 import { parseTyped, type TypedModule } from "../types/type-scopes.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
-import { moduleLoad } from "./module-load.ts";
 import { markOptionalParameters } from "./optional-parameters.ts";
-import { fromFirstColumn, segmentsOf } from "../text/map-gaps.ts";
+import { composed, fromFirstColumn, segmentsOf } from "../text/map-gaps.ts";
+import { contentHash } from "../../base/hash.ts";
 
 export interface CompileInput {
   readonly code: string;
@@ -119,6 +118,19 @@ export function compileModule({
 }: CompileInput): CompiledModule {
   const text = code.charCodeAt(0) === 0xfeff ? code.slice(1) : code;
   if (isMisread && looksBinary(text, filename)) throw notUtf8(filename);
+  const lineAt = (offset: number): number => text.slice(0, offset).split("\n").length;
+  /** Turns a Refusal that `work` throws into an error with its position in the original file. */
+  const refusing = <T>(errorCode: CompileErrorCode, position: (offset: number) => number, work: () => T): T => {
+    try {
+      return work();
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      const problem = error.describe((offset) => lineAt(position(offset)));
+      // The syntax is right here, so the usual remedy of MK_COMPILE_FAILED (fix the syntax error) would mislead.
+      const usual = errorCode === "MK_COMPILE_FAILED" ? "Write what the message names in another way." : undefined;
+      throw compileError(filename, text, position(error.offset), problem, errorCode, error.remedy ?? usual);
+    }
+  };
   const isSource = isTypeScript(filename) && !typesGone;
   if (!isSource && text.includes(barrierName) && compiledBefore.test(text)) return { code: text, map: null };
   const given = isSource ? undefined : parse(text, filename, format);
@@ -131,8 +143,8 @@ export function compileModule({
   const position = (offset: number): number =>
     stripped?.map === undefined ? offset : originalOffset(text, typeless, offset, stripped.map);
   const lost = isMisread ? lostCharacter(typeless, written.comments()) : undefined;
-  if (lost !== undefined) throw notUtf8(filename, lineAt(text, position(lost)));
-  const durable = refusing("MK_AWAIT_UNSUPPORTED", filename, text, position, () => {
+  if (lost !== undefined) throw notUtf8(filename, lineAt(position(lost)));
+  const durable = refusing("MK_AWAIT_UNSUPPORTED", position, () => {
     if (!typeless.includes("async") || !isOwnModule(filename, typeless)) return undefined;
     return makeDurable({
       code: typeless,
@@ -169,7 +181,7 @@ export function compileModule({
   if (owner === "program" && mayHaveServices(text))
     typed = typedModuleOf(filename, text, isSource ? text : typedSource, readFile);
   const types = typed && typesByClass(readParameterTypes(typed, readFile), parsed.program);
-  const barrier = refusing("MK_COMPILE_FAILED", filename, text, offsetInScript, () =>
+  const barrier = refusing("MK_COMPILE_FAILED", offsetInScript, () =>
     writeBarrier(
       {
         code: script,
@@ -192,7 +204,7 @@ export function compileModule({
     barrier.prelude !== "" && runtimeModule !== undefined && (format === "module" || requiresRuntime);
   const specifier = JSON.stringify(runtimeModule);
   const loadRuntime = !needsRuntime ? "" : format === "module" ? `import ${specifier};` : `require(${specifier});`;
-  const warningAt = (offset: number, message: string): string => `${filename}:${lineAt(text, offset)}: ${message}`;
+  const warningAt = (offset: number, message: string): string => `${filename}:${lineAt(offset)}: ${message}`;
   const warnings = new Map<string, string | undefined>();
   for (const { offset, message, condition } of isRetired ? [] : (durable?.warnings ?? []))
     warnings.set(warningAt(position(offset), message), condition);
@@ -211,7 +223,7 @@ export function compileModule({
   if (!sourceMap && durable === undefined) return { code: output.toString(), map: null };
   const { names, mappings } = output.generateMap({ source: filename, hires: "boundary" });
   let map: SourceMapV3 = { version: 3, sources: [filename], names, mappings };
-  for (const inner of [durableMap, stripped?.map]) if (inner !== undefined) map = combine(map, inner, filename);
+  for (const inner of [durableMap, stripped?.map]) if (inner !== undefined) map = composed(map, fromFirstColumn(inner));
   return { code: output.toString(), map, ...(isRestored ? { usesMap: true } : {}) };
 }
 
@@ -245,35 +257,6 @@ function parse(script: string, filename: string, format: ModuleFormat): Parsed {
   const failure = parsed.errors.find(({ severity }) => severity === "Error");
   if (failure !== undefined) throw compileError(filename, script, failure.labels[0]?.start ?? 0, failure.message);
   return { program: parsed.program as unknown as Node, comments: () => parsed.comments };
-}
-
-function lineAt(text: string, offset: number): number {
-  return text.slice(0, offset).split("\n").length;
-}
-
-/** Turns a Refusal that `work` throws into an error with its position in the original file. */
-function refusing<T>(
-  code: "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED",
-  filename: string,
-  text: string,
-  position: (offset: number) => number,
-  work: () => T,
-): T {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof Refusal)
-      throw compileError(
-        filename,
-        text,
-        position(error.offset),
-        error.describe((offset) => lineAt(text, position(offset))),
-        code,
-        // The syntax is right here, so the usual remedy of MK_COMPILE_FAILED (fix the syntax error) would mislead.
-        error.remedy ?? (code === "MK_COMPILE_FAILED" ? "Write what the message names in another way." : undefined),
-      );
-    throw error;
-  }
 }
 
 /**
@@ -313,11 +296,6 @@ function lineFinder(code: string, map: SourceMapV3 | undefined): (at: number) =>
   };
 }
 
-function combine(outer: SourceMapV3, inner: SourceMapV3, filename: string): SourceMapV3 {
-  const { names, mappings } = remapping([outer, fromFirstColumn(inner)] as SourceMapInput[], () => null);
-  return { version: 3, sources: [filename], names, mappings: mappings as string };
-}
-
 /**
  * Returns the offset in `original` that corresponds to an offset in the text without types. For this, it composes a map
  * of that single position with the map from removing the types.
@@ -327,4 +305,28 @@ function originalOffset(original: string, script: string, offset: number, map: S
   const position = { version: 3, sources: ["stripped"], names: [], mappings: [[[0, 0, ownLine, ownColumn]]] };
   const [, , line = 0, column = 0] = segmentsOf([position, map])[0]?.[0] ?? [];
   return new Lines(original).offsetOf(line, column);
+}
+
+// The text with which a module describes one load of itself to the runtime, so that a node can tell an edit from a second
+// import of the same code (`ModuleLoad` in heap/classes/module-instances.ts).
+
+interface ModuleLoadText {
+  /** An expression for the description. It is the same object wherever the module evaluates it. */
+  readonly value: string;
+  /** Belongs behind the module's last statement. */
+  readonly end: string;
+}
+
+/** All uses of `import.meta` through which a module can learn the query that it was imported with. */
+const readsUrl = /\bimport\.meta\b(?!\.(?:dirname|filename|resolve|env|hot|main)\b)/;
+
+function moduleLoad(text: string, format: ModuleFormat, isServed: boolean, isHelper: boolean): ModuleLoadText {
+  const hash = contentHash(text).slice(0, 12);
+  const variable = `__load_${hash}`;
+  const fields = [`hash:"${hash}"`];
+  if (isHelper) fields.push("isHelper:true");
+  if (isServed) fields.push("isServed:true");
+  else if (format === "module" && readsUrl.test(text)) fields.push("url:import.meta.url");
+  const value = `(${variable}??={${fields.join(",")}})`;
+  return { value, end: `;var ${variable};${value}.hasEnded=true;` };
 }

@@ -3,12 +3,11 @@
  * --enable-source-maps, node:test reports a test at its position in the compiled text. Only white space and comments
  * change, and semicolons are added.
  */
-import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import MagicString from "magic-string";
 import { parseSync } from "oxc-parser";
 import { forEachChild, isClass, type Node, type TextRange } from "../text/ast.ts";
 import { Lines } from "../text/lines.ts";
-import { segmentsOf } from "../text/map-gaps.ts";
+import { composed, segmentsOf } from "../text/map-gaps.ts";
 import type { ModuleFormat } from "../text/module-format.ts";
 import type { CompiledModule } from "./compile-module.ts";
 import { optionalMark } from "./optional-parameters.ts";
@@ -65,9 +64,8 @@ export function withCallsInPlace(compiled: CompiledModule, format: ModuleFormat)
   }
   if (!output.hasChanged()) return compiled;
   for (const end of ends) output.prependLeft(end, ";");
-  const moved = output.generateMap({ source: "compiled", hires: "boundary" });
-  const { names, mappings } = remapping([moved, map] as SourceMapInput[], () => null);
-  return { ...compiled, code: output.toString(), map: { ...map, names, mappings: mappings as string } };
+  const { names, mappings } = output.generateMap({ hires: "boundary" });
+  return { ...compiled, code: output.toString(), map: composed({ ...map, names, mappings }, map) };
 }
 
 function layoutOf(program: Node, code: string): Layout {

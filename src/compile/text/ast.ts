@@ -222,6 +222,13 @@ export function namesIn(pattern: Node): Node[] {
   }
 }
 
+/** The offset of the next `token` that is not in a comment. Only punctuation, blanks and comments may come before it. */
+export function offsetOfToken(code: string, token: string, from: number): number {
+  const pattern = new RegExp(`//.*|/\\*[^]*?\\*/|${RegExp.escape(token)}`, "g");
+  pattern.lastIndex = from;
+  return code.matchAll(pattern).find(([text]) => text === token)!.index;
+}
+
 const maxShortText = 60;
 
 /** The node's text for people, on one line. */

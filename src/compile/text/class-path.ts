@@ -9,7 +9,8 @@
  * search never leaves a package in node_modules.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { basename, dirname, join, relative, sep } from "node:path";
+import { createRequire } from "node:module";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
 
 interface PackageFacts {
   readonly directory: string;
@@ -65,4 +66,14 @@ export function classPathOf(filename: string): string {
   const path = facts === undefined ? basename(filename) : relative(facts.directory, filename).split(sep).join("/");
   const short = path.replace(/\.[cm]?[jt]sx?$/, "").replace(/^(?:src|dist)\//, "");
   return facts?.name === undefined ? short : `${facts.name}/${short}`;
+}
+
+/** The version of a package as a project in this folder finds it; undefined if it is not installed. */
+export function installedVersion(name: string, folder: string): string | undefined {
+  try {
+    return JSON.parse(readFileSync(createRequire(resolve(folder, "_")).resolve(`${name}/package.json`), "utf8"))
+      .version;
+  } catch {
+    return undefined;
+  }
 }

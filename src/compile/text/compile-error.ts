@@ -3,12 +3,7 @@
  * under the error, and the remedy. No stack trace of the compiler.
  */
 import { MaceKenError } from "../../base/error.ts";
-
-/** The code at this offset is compiled, but will not do what it seems to. */
-export interface Warning {
-  readonly offset: number;
-  readonly message: string;
-}
+import { Lines } from "./lines.ts";
 
 /** Thrown if the compiler does not accept the code at this offset. */
 export class Refusal extends Error {
@@ -33,19 +28,19 @@ export class Refusal extends Error {
   }
 }
 
+export type CompileErrorCode = "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED";
+
 /** `offset` counts UTF-16 code units; `line` and `column` in the details count from one. */
 export function compileError(
   filename: string,
   code: string,
   offset: number,
   problem: string,
-  errorCode: "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED" = "MK_COMPILE_FAILED",
+  errorCode: CompileErrorCode = "MK_COMPILE_FAILED",
   remedy?: string,
 ): MaceKenError {
-  const before = code.slice(0, offset);
-  const lineStart = before.lastIndexOf("\n") + 1;
-  const line = before.split("\n").length;
-  const column = offset - lineStart + 1;
+  const [line, column] = new Lines(code).positionOf(offset).map((index) => index + 1) as [number, number];
+  const lineStart = offset - column + 1;
   const lineEnd = code.indexOf("\n", lineStart);
   const text = code.slice(lineStart, lineEnd < 0 ? code.length : lineEnd).replace(/\r$/, "");
   const from = Math.max(0, column - 101);

@@ -1,6 +1,6 @@
 /** Finds the classes and types that a program's sources declare, by name. Only reads the sources. */
 import { parseSync } from "oxc-parser";
-import { forEachChild, isClass, type Node } from "./ast.ts";
+import { isClass, type Node, nodesIn } from "./ast.ts";
 import { isTypeScript } from "./module-format.ts";
 
 export class Declarations {
@@ -10,15 +10,10 @@ export class Declarations {
   /** Of two declarations with the same name, the first one counts. Returns the module's syntax tree. */
   add(filename: string, source: string): Node {
     const lang = filename.endsWith("x") ? "tsx" : isTypeScript(filename) ? "ts" : "js";
-    const visit = (node: Node): void => {
-      const isDeclaration =
-        isClass(node) || node.type === "TSTypeAliasDeclaration" || node.type === "TSInterfaceDeclaration";
-      const name = isDeclaration ? (node["id"]?.name as string | undefined) : undefined;
-      if (name !== undefined && !this.#found.has(name)) this.#found.set(name, { node, source });
-      forEachChild(node, visit);
-    };
     const program = parseSync(filename, source, { lang }).program as unknown as Node;
-    visit(program);
+    const isType = ({ type }: Node): boolean => type === "TSTypeAliasDeclaration" || type === "TSInterfaceDeclaration";
+    for (const node of nodesIn(program, (each) => isClass(each) || isType(each)))
+      if (node["id"]) this.#found.getOrInsert(node["id"].name, { node, source });
     for (const statement of program["body"] as Node[]) {
       const declared: Node = statement["declaration"] ?? statement;
       for (const each of (declared["declarations"] ?? [declared]) as Node[]) {

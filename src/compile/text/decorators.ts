@@ -4,7 +4,7 @@
  */
 import { basename, dirname, join } from "node:path";
 import { isTypeScript } from "./module-format.ts";
-import { type CompilerOptions, optionsOf } from "./tsconfig.ts";
+import { optionsOf } from "./tsconfig.ts";
 
 export interface Decorators {
   /** Whether types are kept for `Reflect.getMetadata`. */
@@ -23,14 +23,12 @@ export function decoratorsOf(filename: string, code: string): Decorators | undef
 function decoratorsIn(folder: string): Decorators | undefined {
   return byFolder.getOrInsertComputed(folder, () => {
     const options = optionsOf(join(folder, "tsconfig.json"));
-    if (options !== undefined) return settingsOf(options);
+    if (options !== undefined) {
+      if (options.experimentalDecorators !== true) return undefined;
+      const strictNulls = options.strictNullChecks ?? options.strict ?? false;
+      return { metadata: options.emitDecoratorMetadata === true, strictNulls };
+    }
     const parent = dirname(folder);
     return parent === folder || basename(parent) === "node_modules" ? undefined : decoratorsIn(parent);
   });
-}
-
-function settingsOf(options: CompilerOptions): Decorators | undefined {
-  if (options.experimentalDecorators !== true) return undefined;
-  const strictNulls = options.strictNullChecks ?? options.strict ?? false;
-  return { metadata: options.emitDecoratorMetadata === true, strictNulls };
 }

@@ -7,62 +7,53 @@
 import type MagicString from "magic-string";
 import type { TextRange } from "./ast.ts";
 
-export interface Insertion {
-  readonly at: number;
+/** The range of an insertion is empty. */
+export interface Edit extends TextRange {
+  readonly kind: keyof typeof ranks;
   text: string;
 }
 
-export interface Replacement extends TextRange {
-  text: string;
-}
-
-/** The numbers of edits at one moment. */
-export interface EditsMark {
-  readonly opens: number;
-  readonly closes: number;
-  readonly replacements: number;
-  readonly statementEnds: number;
-}
+/** The order of the texts at one offset. */
+const ranks = { close: 0, semicolon: 1, open: 2, replace: 3 } as const;
 
 const identifierCharacter = /[\w$\u0080-\uffff]/;
 
 export class Edits {
   readonly #code: string;
-  readonly #opens: Insertion[] = [];
-  readonly #closes: Insertion[] = [];
-  readonly #replacements: Replacement[] = [];
+  readonly #edits: Edit[] = [];
   readonly #opened = new Set<number>();
-  readonly #statementEnds: number[] = [];
 
   constructor(code: string) {
     this.#code = code;
   }
 
   get empty(): boolean {
-    return this.#opens.length === 0 && this.#closes.length === 0 && this.#replacements.length === 0;
+    return this.#edits.every(({ kind }) => kind === "semicolon");
+  }
+
+  #add(kind: Edit["kind"], start: number, end: number, text: string): Edit {
+    const edit = { kind, start, end, text };
+    this.#edits.push(edit);
+    return edit;
   }
 
   /**
    * Inserts text before the node that starts at `at`, inside of everything that was opened there before. Adds a space
    * where the text would join the word before it, as in minified `else(o).x=1`.
    */
-  open(at: number, text: string): Insertion {
+  open(at: number, text: string): Edit {
     const glued =
       !this.#opened.has(at) &&
       at > 0 &&
       identifierCharacter.test(this.#code[at - 1] as string) &&
       identifierCharacter.test(text[0] ?? " ");
-    const insertion = { at, text: glued ? ` ${text}` : text };
     this.#opened.add(at);
-    this.#opens.push(insertion);
-    return insertion;
+    return this.#add("open", at, at, glued ? ` ${text}` : text);
   }
 
   /** Inserts text after the node that ends at `at`, inside of everything that was closed there before. */
-  close(at: number, text: string): Insertion {
-    const insertion = { at, text };
-    this.#closes.push(insertion);
-    return insertion;
+  close(at: number, text: string): Edit {
+    return this.#add("close", at, at, text);
   }
 
   /** True if text was already inserted before the node that starts at `at`. */
@@ -75,46 +66,30 @@ export class Edits {
    * `x = y++` ends at a line break before `[`, but `x = (y++)` would continue.
    */
   endsWithoutSemicolon(at: number): void {
-    this.#statementEnds.push(at);
-  }
-
-  #semicolons(): number[] {
-    const ends = new Set(this.#statementEnds);
-    const closed = this.#closes.filter(({ at, text }) => text !== "" && ends.has(at));
-    return [...new Set(closed.map(({ at }) => at))];
+    this.#add("semicolon", at, at, ";");
   }
 
   /** Replaces punctuation between nodes. Its line breaks are kept, so that lines do not move. */
-  replace(start: number, end: number, text: string): Replacement {
-    const replacement = { start, end, text };
-    this.#replacements.push(replacement);
-    return replacement;
-  }
-
-  #withBreaks({ start, end, text }: Replacement): string {
-    return text + "\n".repeat(this.#code.slice(start, end).split("\n").length - 1);
+  replace(start: number, end: number, text: string): Edit {
+    return this.#add("replace", start, end, text);
   }
 
   applyTo(target: MagicString): void {
-    for (const replacement of this.#replacements) {
-      const { start, end } = replacement;
-      const text = this.#withBreaks(replacement);
-      if (text === "") target.remove(start, end);
-      else target.update(start, end, text);
+    const { replace = [], open = [], close = [], semicolon = [] } = Object.groupBy(this.#edits, ({ kind }) => kind);
+    for (const { start, end, text } of replace) {
+      const withBreaks = text + "\n".repeat(this.#code.slice(start, end).split("\n").length - 1);
+      if (withBreaks === "") target.remove(start, end);
+      else target.update(start, end, withBreaks);
     }
-    for (const { at, text } of this.#opens) if (text !== "") target.appendRight(at, text);
-    for (const { at, text } of this.#closes) if (text !== "") target.prependLeft(at, text);
-    for (const at of this.#semicolons()) target.appendLeft(at, ";");
+    for (const { start, text } of open) if (text !== "") target.appendRight(start, text);
+    for (const { start, text } of close) if (text !== "") target.prependLeft(start, text);
+    const closed = new Set(close.filter(({ text }) => text !== "").map(({ start }) => start));
+    for (const { start } of semicolon) if (closed.delete(start)) target.appendLeft(start, ";");
   }
 
   /** Marks this moment for `render`, which ignores all earlier edits. */
-  mark(): EditsMark {
-    return {
-      opens: this.#opens.length,
-      closes: this.#closes.length,
-      replacements: this.#replacements.length,
-      statementEnds: this.#statementEnds.length,
-    };
+  mark(): number {
+    return this.#edits.length;
   }
 
   /**
@@ -122,34 +97,23 @@ export class Edits {
    * be in order and must not overlap. `flat` returns a piece of the source text without line breaks, so that lines do
    * not move. Every statement then needs a semicolon.
    */
-  render(ranges: readonly TextRange[], since: EditsMark, flat: (start: number, end: number) => string): string[] {
+  render(ranges: readonly TextRange[], since: number, flat: (start: number, end: number) => string): string[] {
     if (ranges.length === 0) return [];
-    // At one offset, `rank` puts closing texts (0) before opening ones (1) and replacements (2). `order` nests them.
-    const pieces: { at: number; until: number; rank: number; order: number; text: string }[] = [];
-    const closes = this.#closes.slice(since.closes);
-    this.#opens
-      .slice(since.opens)
-      .forEach(({ at, text }, order) => pieces.push({ at, until: at, rank: 1, order, text }));
-    closes.forEach(({ at, text }, order) => pieces.push({ at, until: at, rank: 0, order: -order, text }));
-    for (const { start, end, text } of this.#replacements.slice(since.replacements))
-      pieces.push({ at: start, until: end, rank: 2, order: 0, text });
-    for (const at of this.#statementEnds.slice(since.statementEnds))
-      pieces.push({ at, until: at, rank: 0, order: Number.MAX_SAFE_INTEGER, text: ";" });
-    pieces.sort((a, b) => a.at - b.at || a.rank - b.rank || a.order - b.order);
+    // Of the closing texts at one offset, the later ones come first.
+    const pieces = this.#edits
+      .slice(since)
+      .map((edit, index) => ({ ...edit, order: edit.kind === "close" ? -index : index }));
+    pieces.sort((a, b) => a.start - b.start || ranks[a.kind] - ranks[b.kind] || a.order - b.order);
     let next = 0;
     return ranges.map(({ start, end }) => {
       let text = "";
       let from = start;
-      for (; next < pieces.length && pieces[next]!.at <= end; next++) {
-        const { at, until, rank, order, text: inserted } = pieces[next]!;
+      for (; next < pieces.length && pieces[next]!.start <= end; next++) {
+        const { start: at, end: until, kind, text: inserted } = pieces[next]!;
         // At the edges, text that opens at the end or closes at the start belongs to the neighbouring node, and so does
         // the semicolon after the end.
-        if (
-          at < start ||
-          until > end ||
-          (rank === 0 ? at === start || (at === end && order === Number.MAX_SAFE_INTEGER) : at === end)
-        )
-          continue;
+        const isOfNeighbour = (at === start && ranks[kind] < ranks.open) || (at === end && kind !== "close");
+        if (at < start || until > end || isOfNeighbour) continue;
         text += flat(from, at) + inserted;
         from = until;
       }

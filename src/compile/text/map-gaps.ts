@@ -13,6 +13,12 @@ export function segmentsOf(map: object): readonly (readonly Segment[])[] {
   return remapping(map as SourceMapInput, () => null, { decodedMappings: true }).mappings as number[][][];
 }
 
+/** Follows `outer` and then `inner`. The result has the sources of `outer`. */
+export function composed(outer: SourceMapV3, inner: object): SourceMapV3 {
+  const { names, mappings } = remapping([outer, inner] as SourceMapInput[], () => null);
+  return { ...outer, names, mappings: mappings as string };
+}
+
 /** Maps each unmapped line of `code` to the position where the last mapped one has ended. */
 export function withoutGaps(map: object, code: string): SourceMapV3 {
   const mappings = filled(segmentsOf(map), code);

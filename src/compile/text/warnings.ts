@@ -2,6 +2,7 @@
  * Warnings are embedded in the compiled text, so that they also appear when a module comes from the cache or a bundle.
  */
 
+/** The code at this offset is compiled, but will not do what it seems to. */
 export interface CodeWarning {
   readonly offset: number;
   readonly message: string;

@@ -4,7 +4,7 @@
  */
 import { dirname, resolve } from "node:path";
 import type { DeclaredTypes } from "../../base/declared-types.ts";
-import { forEachChild, isClass, keyName, namesIn, type Node } from "../text/ast.ts";
+import { forEachChild, isClass, keyName, namesIn, type Node, nodesIn } from "../text/ast.ts";
 import { earlierMapOf } from "../text/earlier-map.ts";
 import { isTypeScript } from "../text/module-format.ts";
 import type { ReadFile } from "./type-files.ts";
@@ -64,16 +64,10 @@ export function readParameterTypes(module: TypedModule, read: ReadFile): ModuleT
  * order and the names of their methods.
  */
 export function typesByClass(types: ModuleTypes, program: Node): Map<Node, string> {
-  const classes = new Map<string, Node[]>();
-  const visit = (node: Node): void => {
-    const signature = signatureOf(node);
-    if (signature !== undefined) classes.getOrInsert(signature, []).push(node);
-    forEachChild(node, visit);
-  };
-  visit(program);
+  const classes = Map.groupBy(nodesIn(program, isClass), signatureOf);
   const found = new Map<Node, string>();
   for (const [signature, nodes] of classes) {
-    const texts = types.get(signature);
+    const texts = signature === undefined ? undefined : types.get(signature);
     if (texts?.length === nodes.length) for (const [at, node] of nodes.entries()) found.set(node, texts[at]!);
   }
   return found;

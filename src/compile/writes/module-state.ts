@@ -3,11 +3,11 @@
  * chains, edits. Also has the few kinds of rewriting that all writes share. To *touch* an object is to call the write
  * barrier for it before a write. module/barrier.ts and the files here decide which nodes are rewritten.
  */
-import { assert } from "../../base/assert.ts";
 import { bare, chainNext, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
-import type { Refusal, Warning } from "../text/compile-error.ts";
-import type { Edits, Replacement } from "../text/edits.ts";
-import type { PreludeNames, RuntimeName } from "./prelude.ts";
+import type { Refusal } from "../text/compile-error.ts";
+import type { Edit, Edits } from "../text/edits.ts";
+import { type PreludeNames, type RuntimeName, chooseNames } from "./prelude.ts";
+import type { CodeWarning } from "../text/warnings.ts";
 
 /** One function, or the module itself, with its temporaries. */
 interface FunctionState {
@@ -27,7 +27,7 @@ export interface ChainRegion {
  * chain is cut once, and each object adds its wrapping to `head`.
  */
 export interface ChainCut {
-  readonly replacement: Replacement;
+  readonly replacement: Edit;
   head: string;
   upToKey: string;
 }
@@ -44,7 +44,7 @@ export class ModuleState {
   /** Starts of expression statements: text inserted there must not begin with a parenthesis. */
   readonly statementStarts = new Set<number>();
   readonly functions: FunctionState[] = [];
-  readonly warnings: Warning[] = [];
+  readonly warnings: CodeWarning[] = [];
   usesSharedTemporary = false;
   /** The first mistake for which a module of the program is refused. A library or a retired module may never come to it. */
   refusal: Refusal | undefined;
@@ -52,11 +52,11 @@ export class ModuleState {
   isInService = false;
   #temporaries = 0;
 
-  constructor(code: string, format: "module" | "commonjs", edits: Edits, names: PreludeNames) {
+  constructor(code: string, format: "module" | "commonjs", edits: Edits) {
     this.code = code;
     this.format = format;
     this.edits = edits;
-    this.names = names;
+    this.names = chooseNames(code);
   }
 
   /** The local name of a member of the runtime; asking for it makes the prelude import it. */
@@ -74,19 +74,10 @@ export class ModuleState {
     return this.names.t;
   }
 
-  /** A variable of the current function, for values that are needed after an await or a yield. */
-  temporary(): string {
+  /** A variable that is undefined at first. By default the current function has it, for values that are needed after an await or a yield. */
+  temporary(owner: FunctionState = this.functions.at(-1)!): string {
     const name = `${this.names.t}${++this.#temporaries}`;
-    const owner = this.functions.at(-1);
-    assert(owner !== undefined, "a temporary needs a function");
     owner.temporaries.push(name);
-    return name;
-  }
-
-  /** A variable of the module that is undefined at first. */
-  moduleVariable(): string {
-    const name = `${this.names.t}${++this.#temporaries}`;
-    this.functions[0]!.temporaries.push(name);
     return name;
   }
 

@@ -59,7 +59,7 @@ function mutatorCall(state: ModuleState, call: Node, member: Node, name: string)
   if (isFresh(object)) return;
   const touch = state.use("a");
   if (object.type === "Super")
-    return superKey(state, member, member["property"], `${touch}(this${closingWithHint(member, hintPrefixes.super)}`);
+    return superKey(state, member, `${touch}(this${closingWithHint(member, hintPrefixes.super)}`);
   const late = lastSuspending(state, call["arguments"]);
   const kept = late === undefined ? undefined : state.temporary();
   if (kept === undefined && state.regions.get(member) === undefined) {

@@ -5,7 +5,7 @@
  * `((t=a)==null?void 0:a(t.b).push(x))`. This evaluates the same things, once and in the same order.
  */
 import { assert } from "../../base/assert.ts";
-import { lastOptionalLink, type Node } from "../text/ast.ts";
+import { lastOptionalLink, type Node, offsetOfToken } from "../text/ast.ts";
 import type { ChainCut, ModuleState } from "./module-state.ts";
 
 /**
@@ -38,18 +38,11 @@ function cutAt(state: ModuleState, link: Node, ifPresent: string): ChainCut {
   state.separateStatement(region.start);
   state.edits.open(region.start, `((${shared}=`);
   state.edits.close(region.end, ")");
-  let end: number;
-  let punctuation: string;
-  if (link.type === "CallExpression") {
-    if (left.type === "MemberExpression") bindCallee(state, left, region.start);
-    else state.setRegion(left, { start: region.start, end: left.end });
-    end = questionDot(state.code, left.end) + 2;
-    punctuation = "";
-  } else {
-    state.setRegion(left, { start: region.start, end: left.end });
-    end = link["property"].start;
-    punctuation = link["computed"] ? "[" : ".";
-  }
+  const isCall = link.type === "CallExpression";
+  if (isCall && left.type === "MemberExpression") bindCallee(state, left, region.start);
+  else state.setRegion(left, { start: region.start, end: left.end });
+  const end: number = isCall ? offsetOfToken(state.code, "?.", left.end) + 2 : link["property"].start;
+  const punctuation = isCall ? "" : link["computed"] ? "[" : ".";
   const cut = {
     replacement: state.edits.replace(left.end, end, ""),
     head: `)==null${ifPresent}`,
@@ -82,16 +75,4 @@ function bindCallee(state: ModuleState, member: Node, start: number): void {
   } else {
     state.edits.replace(object.end, member.end, ")");
   }
-}
-
-/** Finds the `?.` after `from`. Only blanks and comments can come before it. */
-function questionDot(code: string, from: number): number {
-  let at = from;
-  while (!code.startsWith("?.", at)) {
-    if (code.startsWith("//", at)) at = code.indexOf("\n", at) + 1;
-    else if (code.startsWith("/*", at)) at = code.indexOf("*/", at) + 2;
-    else at++;
-    assert(at > 0 && at < code.length, "an optional call has its ?.");
-  }
-  return at;
 }

@@ -32,46 +32,25 @@ function unescapeIdentifiers(code: string): string {
   );
 }
 
-export interface PreludeContent {
-  readonly names: PreludeNames;
-  readonly used: ReadonlySet<RuntimeName>;
-  /** Temporaries that the module needs outside of functions. */
-  readonly variables: readonly string[];
-  /** Statements that come after the declarations. */
-  readonly statements: string;
-  /**
-   * Whether a function of this module may run before the module's first statement, as in a cycle of ES modules. In that
-   * case the prelude declares functions that stand in for the runtime's own, because function declarations are hoisted.
-   * When the prelude runs, it replaces them with the runtime's own functions.
-   */
-  readonly mayRunEarly: boolean;
-  /**
-   * Whether the stand-ins of `mayRunEarly` stay in place. Turbopack removes an unused one, but would keep the
-   * assignment to it.
-   */
-  readonly keepsStandIns?: boolean;
-}
-
-export function preludeText({
-  names,
-  used,
-  variables,
-  statements,
-  mayRunEarly,
-  keepsStandIns,
-}: PreludeContent): string {
-  let text = "";
-  if (used.size > 0) {
-    // `v` is no function, and only the prelude itself calls `n`.
-    const kept: RuntimeName[] =
-      mayRunEarly && keepsStandIns === true ? [...used].filter((name) => name !== "v" && name !== "n") : [];
-    const bindings = [...used].flatMap((name) => (kept.includes(name) ? [] : [`${name}:${names[name]}`]));
-    const isAssigned = mayRunEarly && keepsStandIns !== true;
-    for (const name of isAssigned ? used : kept) text += standIn(name, names[name]);
-    text += isAssigned ? `({${bindings}}=${barrierName});` : `const {${bindings}}=${barrierName};`;
-  }
-  if (variables.length > 0) text += `var ${variables.join(",")};`;
-  return text + statements;
+/**
+ * Binds the members that a module uses. If a function of the module may run before its first statement, as in a cycle of ES modules, the
+ * prelude declares *stand-ins* for them, because function declarations are hoisted. When it runs, it replaces these with the runtime's own
+ * functions. For Turbopack they are kept, because it removes an unused one, but would keep the assignment to it.
+ */
+export function runtimeBindings(
+  names: PreludeNames,
+  used: readonly RuntimeName[],
+  standIns: "none" | "replaced" | "kept",
+): string {
+  if (used.length === 0) return "";
+  const declare = (members: readonly RuntimeName[]): string =>
+    members.map((name) => standIn(name, names[name])).join("");
+  const bind = (members: readonly RuntimeName[]): string =>
+    `{${members.map((name) => `${name}:${names[name]}`)}}=${barrierName}`;
+  if (standIns === "replaced") return `${declare(used)}(${bind(used)});`;
+  // `v` is no function, and only the prelude itself calls `n`.
+  const kept = standIns === "kept" ? used.filter((name): boolean => name !== "v" && name !== "n") : [];
+  return `${declare(kept)}const ${bind(used.filter((name) => !kept.includes(name)))};`;
 }
 
 function standIn(name: RuntimeName, local: string): string {

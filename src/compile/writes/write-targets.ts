@@ -12,21 +12,21 @@ import { rewriteChain } from "./optional-chains.ts";
 /** `target = value`, `target op= value`. */
 export function assignmentTarget(state: ModuleState, node: Node): void {
   const left = bare(node["left"]);
-  if (left.type === "MemberExpression") memberTarget(state, left, node["right"], false, node);
+  if (left.type === "MemberExpression") memberTarget(state, left, node["right"], node);
   else patternTargets(state, left);
 }
 
 /**
- * Handles all targets in a pattern, at any depth. Patterns in declarations contain no members, so they stay unchanged.
+ * Handles the operand of `++` or `--`, or all targets in a pattern, at any depth. Patterns in declarations contain no members, so they stay unchanged.
  */
 export function patternTargets(state: ModuleState, pattern: Node): void {
   const node = bare(pattern);
   switch (node.type) {
     case "MemberExpression":
-      return memberTarget(state, node, undefined, true, undefined);
+      return memberTarget(state, node, undefined, "pattern");
     case "AssignmentPattern": {
       const left = bare(node["left"]);
-      if (left.type === "MemberExpression") return memberTarget(state, left, node["right"], true, undefined);
+      if (left.type === "MemberExpression") return memberTarget(state, left, node["right"], "pattern");
       return patternTargets(state, left);
     }
     case "ArrayPattern":
@@ -41,17 +41,11 @@ export function patternTargets(state: ModuleState, pattern: Node): void {
   }
 }
 
-/** `++target`, `target--`. */
-export function updateTarget(state: ModuleState, node: Node): void {
-  const argument = bare(node["argument"]);
-  if (argument.type === "MemberExpression") memberTarget(state, argument, undefined, false, undefined);
-}
-
 /** `delete target`, also through optional links. If the chain ends early, nothing is touched. */
 export function deleteTarget(state: ModuleState, node: Node): void {
   const argument = bare(node["argument"]);
   if (argument.type === "MemberExpression") {
-    if (argument["object"].type !== "Super") memberTarget(state, argument, undefined, false, undefined, true);
+    if (argument["object"].type !== "Super") memberTarget(state, argument, undefined, "delete");
     return;
   }
   if (argument.type !== "ChainExpression" || argument["expression"].type !== "MemberExpression") return;
@@ -74,14 +68,15 @@ export function deleteTarget(state: ModuleState, node: Node): void {
   rewriteChain(state, link, object.end, before, "||delete ");
 }
 
+/** `how`: the assignment whose left side the member is, or the kind of another write. */
 function memberTarget(
   state: ModuleState,
   member: Node,
   value: Node | undefined,
-  inPattern: boolean,
-  assignment: Node | undefined,
-  deletes = false,
+  how: Node | "pattern" | "delete",
 ): void {
+  const inPattern = how === "pattern";
+  const deletes = how === "delete";
   const object: Node = member["object"];
   const key: Node = member["property"];
   if (object.type === "Super") return superTarget(state, member, inPattern ? undefined : value);
@@ -89,8 +84,8 @@ function memberTarget(
   const keySuspends = member["computed"] === true && state.suspends(key);
   const valueSuspends = value !== undefined && state.suspends(value);
   if (!keySuspends && !valueSuspends) {
-    if (assignment !== undefined && state.format === "commonjs" && isModuleExports(object))
-      return exportsTarget(state, assignment, object);
+    if (typeof how === "object" && state.format === "commonjs" && isModuleExports(object))
+      return exportsTarget(state, how, object);
     if (changesPrototype(member)) state.wrap(object, `${state.use("k")}(`, ",null)");
     else if (!touchKeyed(state, member, deletes))
       state.wrap(
@@ -113,13 +108,8 @@ function memberTarget(
  * Whether the write changes the object's prototype. The prototype is not a property, and nothing else about the object
  * shows the change.
  */
-function changesPrototype(member: Node): boolean {
-  return nameOf(member) === "__proto__";
-}
-
-/** The name of the property, if the text shows it. */
-function nameOf({ computed, property }: Node): unknown {
-  return computed === true ? property["value"] : property["name"];
+function changesPrototype({ computed, property }: Node): boolean {
+  return (computed === true ? property.value : property.name) === "__proto__";
 }
 
 /**
@@ -136,17 +126,14 @@ function touchOf(state: ModuleState, member: Node, object: string): string {
  */
 function superTarget(state: ModuleState, member: Node, value: Node | undefined): void {
   const touch = touchOf(state, member, "this");
-  const key: Node = member["property"];
-  if (value !== undefined) {
-    if (state.suspends(value)) state.touchAfter(value, touch);
-    else state.wrap(value, `(${touch},`);
-  } else {
-    superKey(state, member, key, touch);
-  }
+  if (value === undefined) superKey(state, member, touch);
+  else if (state.suspends(value)) state.touchAfter(value, touch);
+  else state.wrap(value, `(${touch},`);
 }
 
 /** `super.x` -> `super[(touch,"x")]`. */
-export function superKey(state: ModuleState, member: Node, key: Node, touch: string): void {
+export function superKey(state: ModuleState, member: Node, touch: string): void {
+  const key: Node = member["property"];
   if (member["computed"]) state.touchAfter(key, touch);
   else state.edits.replace(member["object"].end, member.end, `[(${touch},${JSON.stringify(key["name"])})]`);
 }

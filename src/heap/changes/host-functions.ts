@@ -1,7 +1,7 @@
 /**
  * Wraps the functions of Node that write into the bytes they are given, or that transfer them. Loading node:crypto costs
  * several milliseconds, so a function is only wrapped when a compiled module that mentions its name begins to run
- * (compile/writes/host-functions.ts). Writes that Node makes later, such as those of `fs.read`, belong to no turn, and
+ * (compile/module/barrier.ts). Writes that Node makes later, such as those of `fs.read`, belong to no turn, and
  * are left to the audit. K1.
  */
 import { isStored } from "../objects/mark.ts";
