@@ -1,4 +1,4 @@
-/** Calls the routes of `tenantLogin`, each until it is answered. The server's side is better-auth/login/receipts.ts. */
+/** Calls the routes of `tenantLogin`, each until it is answered. The server's side is better-auth/login/serving.ts. */
 import { CallError } from "./call-error.ts";
 import { maxAgeMs } from "./delivery.ts";
 import { shareLoginChanges } from "./login.ts";

@@ -148,7 +148,6 @@ test("F08: no space for the next segment: reserved turns false, and true again w
   node.log.tryReserve();
   disk.settle();
   assert.equal(node.log.reserved, true);
-  assert.ok(node.log.nextSegmentReady);
   assert.deepEqual(node.reservedChanges, [false, true]);
   for (let i = 0; i < 30; i++) {
     node.append();

@@ -446,7 +446,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "recovery-trusts-the-cache",
-    file: "log/writing/fresh-segment.js",
+    file: "log/reading/recover.js",
     invariant: "K8",
     find: "if (tail !== undefined && chain.lastGroup > chain.durableGroup) {",
     replace: "if (tail === null) {",
@@ -510,7 +510,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "segment-name-not-synced",
-    file: "log/writing/segment-reserve.js",
+    file: "log/writing/segments.js",
     invariant: "K1",
     find: "if (!next.nameDurable) {\n            this.#disk.syncDirectoryNow(this.#directory);",
     replace: "if (!next.nameDurable) {",
@@ -542,7 +542,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "epoch-stays",
-    file: "log/writing/fresh-segment.js",
+    file: "log/reading/recover.js",
     invariant: "K8",
     find: "const use = Math.max(0, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0) + 1;",
     replace: "const use = Math.max(1, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0);",

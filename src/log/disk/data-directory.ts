@@ -148,17 +148,13 @@ export class DataDirectory {
   /** True if the manifest did not exist before. */
   readonly created: boolean;
   readonly #disk: Disk;
-  #manifest: Manifest;
+  manifest: Manifest;
 
   constructor(disk: Disk, path: string, manifest: Manifest, created: boolean) {
     this.#disk = disk;
     this.path = path;
-    this.#manifest = manifest;
+    this.manifest = manifest;
     this.created = created;
-  }
-
-  get manifest(): Manifest {
-    return this.#manifest;
   }
 
   /**
@@ -166,19 +162,19 @@ export class DataDirectory {
    * is complete. Blocks for two syncs, but only at the first start of a new, restored or older directory.
    */
   markBorn(): void {
-    const { restoredAs, ...rest } = this.#manifest;
+    const { restoredAs, ...rest } = this.manifest;
     if (!rest.born || restoredAs !== undefined || rest.format < manifestFormat)
       this.#replace({ ...rest, format: manifestFormat, born: true });
   }
 
   /** Replaces the data that the room `node/` stores in the manifest; durable on return. */
   setMeta(meta: Uint8Array): void {
-    this.#replace({ ...this.#manifest, meta: meta.slice() });
+    this.#replace({ ...this.manifest, meta: meta.slice() });
   }
 
   #replace(manifest: Manifest): void {
     withLogErrors(() => writeManifest(this.#disk, this.path, manifest));
-    this.#manifest = manifest;
+    this.manifest = manifest;
   }
 }
 

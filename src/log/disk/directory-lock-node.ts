@@ -36,29 +36,27 @@ export async function lockDirectory(directory: string, as: "node" | "tool" = "to
     throw unusable(directory, error);
   });
   if (machine === "taken") throw locked(directory, (await lockOwner(directory)) ?? { pid: null });
-  const shared = await sharedLockFor(as, directory).catch(async (error: unknown) => {
+  const taking = as === "node" ? takeSharedLock(directory) : sharedLockOwner(directory);
+  const shared: SharedLock | LockOwner | undefined = await taking.catch(async (error: unknown) => {
     await machine.release();
     throw unusable(directory, error);
   });
-  if ("pid" in shared) {
+  if (shared !== undefined && "pid" in shared) {
     await machine.release();
     throw locked(directory, shared);
   }
   if (as === "node") replaceAnnouncement(directory);
   return {
-    gap: shared.missing === undefined ? undefined : gapOf(directory, shared.missing),
+    gap:
+      shared?.missing &&
+      `${directory} cannot contain a socket (${shared.missing}), so this lock does not keep out nodes in other containers`,
     announce: () => writeAnnouncement(directory),
     release: () => {
       withdrawAnnouncement(directory);
-      shared.release();
+      shared?.release();
       return machine.release();
     },
   };
-}
-
-async function sharedLockFor(user: "node" | "tool", directory: string): Promise<SharedLock | LockOwner> {
-  if (user === "node") return takeSharedLock(directory);
-  return (await sharedLockOwner(directory)) ?? { release() {} };
 }
 
 /** The process that has one of the locks, or undefined. Takes no lock. */
@@ -113,10 +111,6 @@ function locked(directory: string, owner: LockOwner): MaceKenError {
   return new MaceKenError("MK_DIRECTORY_LOCKED", `${directory} is in use by ${nameOfOwner(owner, "another process")}`, {
     details: owner.pid === null ? {} : { pid: owner.pid },
   });
-}
-
-function gapOf(directory: string, code: string): string {
-  return `${directory} cannot contain a socket (${code}), so this lock does not keep out nodes in other containers`;
 }
 
 function unusable(directory: string, error: unknown): MaceKenError {

@@ -26,14 +26,8 @@ import {
   syncParent,
 } from "../../system/files.ts";
 
-class NodeFile implements DiskFile {
-  readonly path: string;
+interface NodeFile extends DiskFile {
   readonly fd: number;
-
-  constructor(path: string, fd: number) {
-    this.path = path;
-    this.fd = fd;
-  }
 }
 
 /** Copy-on-write file systems, by their type in `statfs`: btrfs, ZFS, bcachefs, NILFS. */
@@ -55,12 +49,12 @@ export class NodeDisk implements Disk {
   readonly #claimedDirectories = new Map<string, number>();
 
   open(path: string, mode: "read" | "write"): DiskFile {
-    return attempt("open", path, () => new NodeFile(path, fs.openSync(path, mode === "read" ? "r" : "r+")));
+    return attempt("open", path, (): NodeFile => ({ path, fd: fs.openSync(path, mode === "read" ? "r" : "r+") }));
   }
 
   create(path: string): DiskFile {
     // Only the owner may read: the log holds the services' data.
-    return attempt("create", path, () => new NodeFile(path, fs.openSync(path, "wx+", 0o600)));
+    return attempt("create", path, (): NodeFile => ({ path, fd: fs.openSync(path, "wx+", 0o600) }));
   }
 
   freeBytes(path: string): number {

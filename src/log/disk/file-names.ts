@@ -69,30 +69,22 @@ export function isSortedFile(name: string): boolean {
 }
 
 export function listLogFiles(disk: Disk, directory: string): LogFiles {
-  const files: LogFiles = {
-    segments: [],
-    free: [],
-    snapshots: [],
-    unfinished: [],
-    blocks: [],
-    answers: [],
-    sorted: [],
+  const matches = disk.list(directory).map((name) => pattern.exec(name));
+  const named = (prefix: string, suffix?: string): NumberedFile[] =>
+    matches
+      .flatMap((match) =>
+        match?.[1] === prefix && match[3] === suffix ? { name: match[0], number: Number(match[2]) } : [],
+      )
+      .sort((a, b) => a.number - b.number);
+  return {
+    segments: named("log"),
+    free: named("free"),
+    snapshots: named("snapshot"),
+    unfinished: named("snapshot", ".tmp"),
+    blocks: named("outbox"),
+    answers: named("answers"),
+    sorted: named("sorted"),
   };
-  for (const name of disk.list(directory)) {
-    const match = pattern.exec(name);
-    if (match === null) continue;
-    const file = { name, number: Number(match[2]) };
-    if (match[3] !== undefined) {
-      if (match[1] === "snapshot") files.unfinished.push(file);
-    } else if (match[1] === "log") files.segments.push(file);
-    else if (match[1] === "free") files.free.push(file);
-    else if (match[1] === "outbox") files.blocks.push(file);
-    else if (match[1] === "answers") files.answers.push(file);
-    else if (match[1] === "sorted") files.sorted.push(file);
-    else files.snapshots.push(file);
-  }
-  for (const list of Object.values(files) as NumberedFile[][]) list.sort((a, b) => a.number - b.number);
-  return files;
 }
 
 /** past-GROUP-log-…, past-GROUP-snapshot-…: a file that a snapshot has replaced, kept as history. No recovery reads it. */

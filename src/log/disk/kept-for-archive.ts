@@ -45,21 +45,19 @@ export class KeptForArchive {
   onClose: () => void = () => {};
   readonly #maxBytes: number;
   #kept: KeptFile[] = [];
-  #keptBytes = 0;
 
   constructor(maxBytes = maxKeptBytes) {
     this.#maxBytes = maxBytes;
   }
 
   get keptBytes(): number {
-    return this.#keptBytes;
+    return bytesOf(this.#kept);
   }
 
   /** Releases the file now, or as soon as the archive does not need it any more. */
   add(kept: KeptFile): void {
     this.#kept.push(kept);
-    this.#keptBytes += kept.bytes;
-    this.#release(this.#keptBytes > this.#maxBytes + (this.progress.backlogBytes ?? 0));
+    this.#release(this.keptBytes > this.#maxBytes + (this.progress.backlogBytes ?? 0));
   }
 
   reached(progress: ArchiveProgress): void {
@@ -73,17 +71,14 @@ export class KeptForArchive {
     this.#kept = [];
     // The archive notices missing segments, but not missing sorted files. So sorted files are only released early
     // together with many segments, which makes the gap visible.
-    const losesLog = isOverLimit && segmentBytesOf(kept) > this.#maxBytes / 2;
+    const losesLog = isOverLimit && bytesOf(kept.filter(({ kind }) => kind === "segment")) > this.#maxBytes / 2;
     const isKept = (each: KeptFile): boolean => {
       if (each.kind === "sorted") return each.group > group && !losesLog;
       return !isOverLimit && (each.kind === "segment" ? each.group >= group : each.group > files);
     };
     for (const each of kept) {
       if (isKept(each)) this.#kept.push(each);
-      else {
-        this.#keptBytes -= each.bytes;
-        each.release();
-      }
+      else each.release();
     }
   }
 
@@ -93,11 +88,10 @@ export class KeptForArchive {
    */
   closed(): void {
     this.#kept = [];
-    this.#keptBytes = 0;
     this.onClose();
   }
 }
 
-function segmentBytesOf(files: readonly KeptFile[]): number {
-  return files.reduce((sum, { kind, bytes }) => sum + (kind === "segment" ? bytes : 0), 0);
+function bytesOf(files: readonly KeptFile[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }

@@ -44,52 +44,39 @@ export function logFailure(error: DiskError, { stopsNode = false } = {}): MaceKe
 const failedWriteRemedy =
   "Check the disk, its free space and its limits. A running node tries again by itself; repeat a command or a start that has failed.";
 
+const otherUserRemedy =
+  "The directory belongs to another user: run this as the user who runs the node, or change the owner of the directory and all files in it. On Windows, another program may also hold the file.";
+
+const remedies: Readonly<Record<string, string>> = {
+  EMFILE:
+    "This process has no file descriptors left: raise its limit (`ulimit -n`, `LimitNOFILE=` of a systemd unit), or open fewer files and connections.",
+  ENFILE: "The machine has no file descriptors left: raise `fs.file-max`, or find the process that uses them.",
+  EBUSY:
+    "Another program, such as a virus scanner or a backup tool, holds the file. The data are not damaged: try again when it is done, or exclude the directory from that program.",
+  EACCES: otherUserRemedy,
+  EPERM: otherUserRemedy,
+  EROFS:
+    "The file system is mounted read-only: mount it so that it can be written, or find out what the system has noted about its disk.",
+};
+
 /** A specific remedy for system codes that say more about the cause than the failed operation does. */
 export function remedyFor(code: string): { readonly remedy?: string } {
-  if (code === "EMFILE")
-    return {
-      remedy:
-        "This process has no file descriptors left: raise its limit (`ulimit -n`, `LimitNOFILE=` of a systemd unit), or open fewer files and connections.",
-    };
-  if (code === "EBUSY")
-    return {
-      remedy:
-        "Another program, such as a virus scanner or a backup tool, holds the file. The data are not damaged: try again when it is done, or exclude the directory from that program.",
-    };
-  if (code === "EACCES" || code === "EPERM")
-    return {
-      remedy:
-        "The directory belongs to another user: run this as the user who runs the node, or change the owner of the directory and all files in it. On Windows, another program may also hold the file.",
-    };
-  if (code === "EROFS")
-    return {
-      remedy:
-        "The file system is mounted read-only: mount it so that it can be written, or find out what the system has noted about its disk.",
-    };
-  if (code === "ENFILE")
-    return {
-      remedy: "The machine has no file descriptors left: raise `fs.file-max`, or find the process that uses them.",
-    };
-  return {};
+  const remedy = remedies[code];
+  return remedy === undefined ? {} : { remedy };
 }
+
+const shortages: Readonly<Record<string, string>> = {
+  EMFILE: "the process has no file descriptors left for the log",
+  ENFILE: "the machine has no file descriptors left for the log",
+  ENOSPC: "the disk has no space for the log to grow",
+  EDQUOT: "the disk has no space for the log to grow",
+  EBUSY: "another program holds a file of the log",
+  EFBIG: "a limit on the size of files keeps the log from growing",
+};
 
 /** Describes the shortage for operators, and for clients whose requests are refused. */
 export function formatShortage({ code }: DiskError): string {
-  switch (code) {
-    case "EMFILE":
-      return "the process has no file descriptors left for the log";
-    case "ENFILE":
-      return "the machine has no file descriptors left for the log";
-    case "ENOSPC":
-    case "EDQUOT":
-      return "the disk has no space for the log to grow";
-    case "EBUSY":
-      return "another program holds a file of the log";
-    case "EFBIG":
-      return "a limit on the size of files keeps the log from growing";
-    default:
-      return `the log cannot grow: the system says ${code}`;
-  }
+  return shortages[code] ?? `the log cannot grow: the system says ${code}`;
 }
 
 /** Whether the log or its disk threw this because something has run out that may be available again later. */
@@ -127,20 +114,19 @@ export function withLogErrors<T>(action: () => T): T {
   }
 }
 
-function codeOf(error: DiskError): "MK_LOG_SYNC_FAILED" | "MK_LOG_READ_FAILED" | "MK_LOG_WRITE_FAILED" {
-  switch (error.operation) {
-    case "sync":
-    case "sync-directory":
-      return "MK_LOG_SYNC_FAILED";
-    case "open":
-    case "read":
-    case "size":
-    case "list":
-    case "kind":
-      return "MK_LOG_READ_FAILED";
-    default:
-      return "MK_LOG_WRITE_FAILED";
+/** Like `withLogErrors`, but returns a MaceKenError instead of throwing it. */
+export function orLogError<T>(action: () => T): T | MaceKenError {
+  try {
+    return withLogErrors(action);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return error;
   }
+}
+
+function codeOf({ operation }: DiskError): "MK_LOG_SYNC_FAILED" | "MK_LOG_READ_FAILED" | "MK_LOG_WRITE_FAILED" {
+  if (operation === "sync" || operation === "sync-directory") return "MK_LOG_SYNC_FAILED";
+  return ["open", "read", "size", "list", "kind"].includes(operation) ? "MK_LOG_READ_FAILED" : "MK_LOG_WRITE_FAILED";
 }
 
 export function emptyAfterBirth(): MaceKenError {

@@ -6,6 +6,7 @@
  */
 import type { Disk } from "./disk.ts";
 import { damaged } from "./log-error.ts";
+import { readNarrow } from "../../codec/narrow-text.ts";
 
 export const manifestName = "maceken.manifest";
 export const manifestFormat = 2;
@@ -41,28 +42,29 @@ export function encodeManifest(disk: Disk, manifest: Manifest): Uint8Array {
     `name ${encodeURIComponent(manifest.name)}`,
     `salt ${manifest.salt}`,
     `born ${manifest.born ? 1 : 0}`,
-    `meta ${toHex(manifest.meta)}`,
+    `meta ${manifest.meta.toHex()}`,
   ];
   const { restoredAs, backup } = manifest;
   if (restoredAs !== undefined) lines.push(`restored ${encodeURIComponent(restoredAs)}`);
   if (backup !== undefined) lines.push(`backup ${backup.turn} ${backup.wallMs}`);
-  const body = ascii(`${lines.join("\n")}\n`);
-  const crc = disk.crc32(body, 0, 0, body.length).toString(16).padStart(crcDigits, "0");
-  return ascii(`${fromAscii(body)}crc ${crc}\n`);
+  const body = `${lines.join("\n")}\n`;
+  return asciiBytes(body + crcLineOf(disk, asciiBytes(body)));
+}
+
+function crcLineOf(disk: Disk, body: Uint8Array): string {
+  return `crc ${disk.crc32(body, 0, 0, body.length).toString(16).padStart(crcDigits, "0")}\n`;
 }
 
 /** The length of the manifest with which these bytes begin. */
 export function manifestLength(bytes: Uint8Array): number {
-  return fromAscii(bytes).indexOf("\ncrc ") + 1 + crcLineBytes;
+  return readNarrow(bytes).indexOf("\ncrc ") + 1 + crcLineBytes;
 }
 
 /** Reads a manifest. If it has another format, only the format's number is returned, and `manifest` is null. */
 export function decodeManifest(disk: Disk, bytes: Uint8Array): { format: number; manifest: Manifest | null } {
-  const bodyBytes = Math.max(0, bytes.length - crcLineBytes);
-  const body = fromAscii(bytes.subarray(0, bodyBytes));
-  const crc = disk.crc32(bytes, 0, 0, bodyBytes).toString(16).padStart(crcDigits, "0");
-  if (fromAscii(bytes.subarray(bodyBytes)) !== `crc ${crc}\n`) throw damaged(manifestName, 0, "its checksum is wrong");
-  const lines = body.split("\n");
+  const body = bytes.subarray(0, -crcLineBytes);
+  if (readNarrow(bytes, body.length) !== crcLineOf(disk, body)) throw damaged(manifestName, 0, "its checksum is wrong");
+  const lines = readNarrow(body).split("\n");
   const format = Number(field(lines, 1, "format"));
   if (lines[0] !== title || !Number.isSafeInteger(format)) throw damaged(manifestName, 0, "it is not a manifest");
   if (format < oldestManifestFormat || format > manifestFormat) return { format, manifest: null };
@@ -71,7 +73,7 @@ export function decodeManifest(disk: Disk, bytes: Uint8Array): { format: number;
     name: decodeURIComponent(field(lines, 2, "name")),
     salt: Number(field(lines, 3, "salt")),
     born: field(lines, 4, "born") === "1",
-    meta: fromHex(field(lines, 5, "meta")),
+    meta: Uint8Array.fromHex(field(lines, 5, "meta")),
     ...extrasOf(lines.slice(6)),
   };
   return { format, manifest };
@@ -95,24 +97,6 @@ function field(lines: readonly string[], index: number, key: string): string {
   return line.slice(key.length + 1);
 }
 
-function ascii(text: string): Uint8Array {
+function asciiBytes(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
-}
-
-function fromAscii(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return text;
-}
-
-function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
-}
-
-function fromHex(text: string): Uint8Array {
-  return Uint8Array.from({ length: text.length / 2 }, (_, index) =>
-    Number.parseInt(text.slice(index * 2, index * 2 + 2), 16),
-  );
 }

@@ -48,8 +48,8 @@ export class MirroredDisk implements Disk {
   readonly #disk: Disk;
   readonly #store: FileStore;
   /** The files that the store has, and their sizes there. */
-  readonly #ends = new Map<string, number>();
-  #changes: FileChange[] = [];
+  readonly #ends: Map<string, number>;
+  readonly #changes: FileChange[] = [];
   /** How many changes there have been, and how many of them are durable. */
   #made = 0;
   #durable = 0;
@@ -62,7 +62,7 @@ export class MirroredDisk implements Disk {
   constructor(disk: Disk, store: FileStore, sizes: Iterable<readonly [string, number]> = []) {
     this.#disk = disk;
     this.#store = store;
-    for (const [name, size] of sizes) this.#ends.set(name, size);
+    this.#ends = new Map(sizes);
   }
 
   /** The files that the store has when everything is durable, with their sizes there. */
@@ -191,13 +191,11 @@ export class MirroredDisk implements Disk {
     let bytes = 0;
     let count = 0;
     for (const change of this.#changes) {
-      if (bytes > commitBytes) return this.#changes.splice(0, count);
+      if (bytes > commitBytes) break;
       if (change.kind === "write") bytes += change.bytes.length;
       count++;
     }
-    const all = this.#changes;
-    this.#changes = [];
-    return all;
+    return this.#changes.splice(0, count);
   }
 
   open(path: string, mode: "read" | "write"): DiskFile {

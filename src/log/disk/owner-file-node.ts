@@ -1,7 +1,7 @@
 /** The files in which the process that uses a data directory notes its ID and its control socket. They lock nothing. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { retryWhileHeld } from "../../system/files.ts";
+import { retryWhileHeld, textIfReadable } from "../../system/files.ts";
 import { processExists, writerMayBeAlive } from "../../system/processes.ts";
 import { controlFileName, ownerName } from "./data-directory.ts";
 
@@ -29,12 +29,8 @@ export function withdrawAnnouncement(directory: string): void {
 
 /** The ID that was last written into the directory; null if no process has this ID now. */
 export function announcedBy(directory: string): number | null {
-  try {
-    const pid = Number.parseInt(readFileSync(join(directory, ownerName), "utf8"), 10);
-    return Number.isSafeInteger(pid) && pid > 0 && processExists(pid) ? pid : null;
-  } catch {
-    return null;
-  }
+  const pid = Number.parseInt(textIfReadable(join(directory, ownerName)) ?? "", 10);
+  return Number.isSafeInteger(pid) && pid > 0 && processExists(pid) ? pid : null;
 }
 
 /** Whether the process that has written the file may be alive, and not just another one with its ID. */

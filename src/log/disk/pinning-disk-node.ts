@@ -2,10 +2,10 @@
  * A disk that keeps sorted files open, so that a command can still read them after the node has replaced them. A file exists
  * from before the record that lists it, so pin the files right before and after reading the log.
  */
-import { DiskError, type DiskFile, pathIn } from "./disk.ts";
+import { type DiskFile, pathIn } from "./disk.ts";
 import { NodeDisk } from "./disk-node.ts";
 import { isSortedFile, sortedName } from "./file-names.ts";
-import { withLogErrors } from "./log-error.ts";
+import { withLogErrors, hasVanished } from "./log-error.ts";
 
 /** The sorted files of a directory, if they are not in it but are fetched as they are read. */
 export interface RemoteFiles {
@@ -82,12 +82,10 @@ export class PinningDisk extends NodeDisk {
 }
 
 function unlessGone<T>(action: () => T): T | undefined {
-  return withLogErrors(() => {
-    try {
-      return action();
-    } catch (error) {
-      if (error instanceof DiskError && error.code === "ENOENT") return undefined;
-      throw error;
-    }
-  });
+  try {
+    return withLogErrors(action);
+  } catch (error) {
+    if (hasVanished(error)) return undefined;
+    throw error;
+  }
 }

@@ -7,6 +7,7 @@
  * of them sees the other, and no process ever has to take over a dead owner's file. The lock does not work between
  * machines or virtual machines, nor on Windows, where sockets have no files.
  */
+import { once } from "node:events";
 import { performance } from "node:perf_hooks";
 import { readdirSync, renameSync, unlinkSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
@@ -159,18 +160,11 @@ function ownerIn(name: string): LockOwner {
 }
 
 /** Listens on a socket that serves nothing: other processes connect only to see whether the owner is alive. */
-export function listen(path: string): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer((socket) => socket.destroy());
-    server.once("error", reject);
-    // Any user who may read the directory may also see that its owner is alive.
-    server.listen({ path, exclusive: true, writableAll: !path.startsWith("\0") }, () => {
-      server.off("error", reject);
-      server.on("error", () => {});
-      server.unref();
-      resolve(server);
-    });
-  });
+export async function listen(path: string): Promise<Server> {
+  const server = createServer((socket) => socket.destroy());
+  // Any user who may read the directory may also see that its owner is alive.
+  await once(server.listen({ path, exclusive: true, writableAll: !path.startsWith("\0") }), "listening");
+  return server.on("error", () => {}).unref();
 }
 
 /** Whether the process of a lock file may be alive. The kernel accepts connections for a suspended one, until its queue is full. */
@@ -185,15 +179,13 @@ async function mayBeAlive(short: string, name: string): Promise<boolean> {
 }
 
 /** Tries to connect. Returns the system's error code, or undefined if the connection succeeds. */
-export function refusal(path: string): Promise<string | undefined> {
-  return new Promise((resolve, reject) => {
-    const socket = connect(path);
-    socket.once("connect", () => {
-      socket.destroy();
-      resolve(undefined);
-    });
-    socket.once("error", (error: NodeJS.ErrnoException) =>
-      isExhausted(error.code!) ? reject(error) : resolve(error.code),
-    );
-  });
+export async function refusal(path: string): Promise<string | undefined> {
+  const socket = connect(path);
+  const error = await once(socket, "connect").then(
+    () => undefined,
+    (thrown: NodeJS.ErrnoException) => thrown,
+  );
+  socket.destroy();
+  if (error !== undefined && isExhausted(error.code!)) throw error;
+  return error?.code;
 }

@@ -3,7 +3,7 @@
  * messages for a peer, or long answers to requests. When such a file is synced and removed is decided by
  * writing/outbox-blocks.ts and writing/answer-files.ts.
  */
-import { closeFile, pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
+import { closeFile, pathIn, type Disk, type DiskFile, readWholeFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { getU32 } from "./group-format.ts";
 import { damaged, withLogErrors } from "../disk/log-error.ts";
@@ -29,10 +29,18 @@ export function createPieceFile(
   }
 }
 
+export function blockHeader(disk: Disk, salt: number, number: number, content: Uint8Array): Uint8Array {
+  return pieceHeader(
+    disk,
+    salt,
+    { sequence: number, index: 0, kind: pieceKinds.block, payloadBytes: content.length },
+    content,
+  );
+}
+
 /** Writes the content into a file, as its only piece. */
 export function writePiece(disk: Disk, salt: number, file: DiskFile, number: number, content: Uint8Array): void {
-  const about = { sequence: number, index: 0, kind: pieceKinds.block, payloadBytes: content.length };
-  disk.write(file, 0, pieceHeader(disk, salt, about, content), 0, pieceHeaderBytes);
+  disk.write(file, 0, blockHeader(disk, salt, number, content), 0, pieceHeaderBytes);
   disk.write(file, pieceHeaderBytes, content, 0, content.length);
 }
 
@@ -41,10 +49,7 @@ export function readPiece(disk: Disk, directory: string, salt: number, name: str
   const path = pathIn(directory, name);
   return withLogErrors(() => {
     if (disk.kind(path) !== "file") throw damaged(name, 0, "it is missing");
-    return withFile(disk, path, "read", (file) => {
-      const bytes = new Uint8Array(disk.size(file));
-      return contentOfPiece(disk, salt, name, number, bytes.subarray(0, disk.read(file, 0, bytes)));
-    });
+    return contentOfPiece(disk, salt, name, number, readWholeFile(disk, path));
   });
 }
 

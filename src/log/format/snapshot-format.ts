@@ -86,13 +86,9 @@ export function decodeEnd(bytes: Uint8Array): SnapshotEnd {
 
 /** The numbers of the blocks that a snapshot needs; their count comes last, so that the piece can be found from its end. */
 export function encodeBlocks(blocks: ReadonlySet<number>): Uint8Array {
-  const bytes = new Uint8Array(blocks.size * 6 + blocksTailBytes);
-  let at = 0;
-  for (const block of blocks) {
-    putU48(bytes, at, block);
-    at += 6;
-  }
-  putU32(bytes, at, blocks.size);
+  const bytes = new Uint8Array(blocksBytes(blocks.size));
+  blocks.values().forEach((block, index) => putU48(bytes, 6 * index, block));
+  putU32(bytes, 6 * blocks.size, blocks.size);
   return bytes;
 }
 
@@ -103,7 +99,5 @@ export function blocksBytes(count: number): number {
 }
 
 export function decodeBlocks(bytes: Uint8Array): number[] {
-  const blocks: number[] = [];
-  for (let at = 0; at + 6 <= bytes.length; at += 6) blocks.push(getU48(bytes, at));
-  return blocks;
+  return Array.from({ length: Math.floor(bytes.length / 6) }, (_, index) => getU48(bytes, 6 * index));
 }

@@ -22,7 +22,7 @@ import {
 import { frameHeaderBytes, sealFrame } from "../format/group-format.ts";
 import { damaged } from "../disk/log-error.ts";
 import { manifestName, unfinishedName, type Manifest } from "../disk/manifest.ts";
-import { readPiece, writePiece } from "../format/piece-file.ts";
+import { readPiece, blockHeader } from "../format/piece-file.ts";
 import { readSegment } from "../format/scan.ts";
 import { type Frame, SegmentWalk } from "../format/segment-walk.ts";
 import { anchorOf } from "./recover.ts";
@@ -103,13 +103,7 @@ export function emptyIfDamaged(disk: Disk, directory: string, salt: number, numb
   }
   const path = pathIn(directory, answersName(number));
   if (disk.kind(path) !== null) disk.unlink(path);
-  const file = disk.create(path);
-  try {
-    writePiece(disk, salt, file, number, new Uint8Array(0));
-    disk.syncNow(file);
-  } finally {
-    closeFile(disk, file);
-  }
+  writeWholeFile(disk, path, [blockHeader(disk, salt, number, new Uint8Array(0))]);
   disk.syncDirectoryNow(directory);
   return true;
 }

@@ -6,7 +6,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { SortedFileId } from "../../base/sorted-files.ts";
 import type { Disk } from "../disk/disk.ts";
-import { withLogErrors } from "../disk/log-error.ts";
+import { withLogErrors, orLogError } from "../disk/log-error.ts";
 import { BlockEntry, entryCount, entryKinds } from "../sorted/block-format.ts";
 import { keyAt, pointerAt } from "../sorted/file-cursor.ts";
 import {
@@ -64,7 +64,7 @@ export function checkSortedFile(
       if (step.done === true) return step.value;
       const { offset, bytes } = step.value;
       const content = new Uint8Array(bytes);
-      const count = orError(() => disk.read(file.open(), offset, content));
+      const count = orLogError(() => disk.read(file.open(), offset, content));
       if (typeof count === "number") onRead(count);
       step = typeof count === "number" ? steps.next(content.subarray(0, count)) : steps.throw(count);
     }
@@ -73,15 +73,6 @@ export function checkSortedFile(
     return { entries: 0, damage: [{ error, after: undefined, last: undefined }] };
   } finally {
     file.close();
-  }
-}
-
-function orError<T>(read: () => T): T | MaceKenError {
-  try {
-    return withLogErrors(read);
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return error;
   }
 }
 

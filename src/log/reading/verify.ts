@@ -8,7 +8,7 @@ import { pathIn, type Disk, sizeOfFile } from "../disk/disk.ts";
 import { Chain } from "../format/chain.ts";
 import { blockName, listLogFiles } from "../disk/file-names.ts";
 import { frameMagic, getU32 } from "../format/group-format.ts";
-import { asLostRace, hasVanished, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
+import { asLostRace, hasVanished, withLogErrors, emptyAfterBirth, orLogError } from "../disk/log-error.ts";
 import { readPiece } from "../format/piece-file.ts";
 import { anchorOf } from "./recover.ts";
 import { requireSegmentLayout, readSegment } from "../format/scan.ts";
@@ -91,13 +91,10 @@ function verifyOnce(disk: Disk, directory: string, salt: number): LogReport {
     const sizeBytes = isThere ? withLogErrors(() => sizeOfFile(disk, pathIn(directory, name))) : 0;
     const report: FileReport = { name, kind, sizeBytes, ...nothingRead };
     files.push(report);
-    try {
-      withLogErrors(() => check?.(report));
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      report.remark ??= error.message;
-      problem ??= error;
-    }
+    const error = orLogError(() => check?.(report));
+    if (!(error instanceof MaceKenError)) return;
+    report.remark ??= error.message;
+    problem ??= error;
   };
   const checkPiece =
     (number: number) =>

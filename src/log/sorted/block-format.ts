@@ -147,7 +147,7 @@ export function lowerBound(block: Uint8Array, key: KeyBytes): number {
   const { bytes, length } = key;
   let low = 0;
   let high = entryCount(block);
-  const order = compareBytes(block, headerBytes, headerBytes + prefixLength, bytes, 0, Math.min(length, prefixLength));
+  const order = compareBytes(block, headerBytes, headerBytes + prefixLength, bytes, Math.min(length, prefixLength));
   if (order !== 0) return order > 0 ? low : high;
   // The entries between two bounds share with the key what both bounds share with it, so comparisons begin after that.
   let sharedLow = prefixLength;

@@ -70,7 +70,7 @@ export class KeyBytes {
 
   /** Negative if this key sorts before the other one, and 0 if they are equal. */
   compare(other: KeyBytes): number {
-    return compareBytes(this.bytes, 0, this.length, other.bytes, 0, other.length);
+    return compareBytes(this.bytes, 0, this.length, other.bytes, other.length);
   }
 
   /** FNV-1a. Bloom filters store its results, so it belongs to the format. */
@@ -82,20 +82,13 @@ export class KeyBytes {
   }
 }
 
-export function compareBytes(
-  a: Uint8Array,
-  aStart: number,
-  aEnd: number,
-  b: Uint8Array,
-  bStart: number,
-  bEnd: number,
-): number {
-  const length = Math.min(aEnd - aStart, bEnd - bStart);
+export function compareBytes(a: Uint8Array, aStart: number, aEnd: number, b: Uint8Array, bLength: number): number {
+  const length = Math.min(aEnd - aStart, bLength);
   for (let at = 0; at < length; at++) {
-    const difference = a[aStart + at]! - b[bStart + at]!;
+    const difference = a[aStart + at]! - b[at]!;
     if (difference !== 0) return difference;
   }
-  return aEnd - aStart - (bEnd - bStart);
+  return aEnd - aStart - bLength;
 }
 
 /** For a few bytes, a loop is faster than making a view. */

@@ -45,31 +45,27 @@ export function marksIn(source: BlockSource, readValue: (pointer: FilePointer) =
 
 /** The marks of one file, while its entries are copied or merged in the order of their keys. */
 export class MarksOfFile {
-  #marks: LostMark[];
+  all: LostMark[];
 
   constructor(marks: readonly LostMark[]) {
-    this.#marks = [...marks];
-  }
-
-  get all(): readonly LostMark[] {
-    return this.#marks;
+    this.all = [...marks];
   }
 
   /** Joins neighbouring blocks of one partition. */
   add(mark: LostMark): void {
-    const last = this.#marks.at(-1);
+    const last = this.all.at(-1);
     const continues = last?.below === mark.from && last.filter !== undefined && last.filter === mark.filter;
-    if (continues) this.#marks[this.#marks.length - 1] = { ...last, below: mark.below };
-    else this.#marks.push(mark);
+    if (continues) this.all[this.all.length - 1] = { ...last, below: mark.below };
+    else this.all.push(mark);
   }
 
   covers(key: string): boolean {
-    return this.#marks.some((mark) => covers(mark, key));
+    return this.all.some((mark) => covers(mark, key));
   }
 
   /** Call it if the key has a newer entry. A mark for this key alone says nothing any more. */
   supersede(key: string): void {
-    this.#marks = this.#marks.filter((mark) => onlyKeyOf(mark) !== key);
+    this.all = this.all.filter((mark) => onlyKeyOf(mark) !== key);
   }
 }
 

@@ -60,11 +60,6 @@ export class SortedFileWriter {
     this.#seal(0);
   }
 
-  /** The bytes that were passed to the disk so far. */
-  get writtenBytes(): number {
-    return this.#writtenBytes;
-  }
-
   get #position(): number {
     return this.#writtenBytes + this.#out.length;
   }

@@ -4,11 +4,11 @@
  * or a backup always finds every file that its records name (K8). A failure with one of these files never stops the
  * log: the answer stays in memory, or cannot be read.
  */
-import { MaceKenError, unlessThrown } from "../../base/error.ts";
+import { type MaceKenError, unlessThrown } from "../../base/error.ts";
 import { DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { answersName, listLogFiles } from "../disk/file-names.ts";
-import { damaged, withLogErrors } from "../disk/log-error.ts";
+import { damaged, withLogErrors, orLogError } from "../disk/log-error.ts";
 import { readPiece, createPieceFile } from "../format/piece-file.ts";
 
 /** Space left free for the log and its snapshots, which the node cannot do without. */
@@ -58,12 +58,7 @@ export class AnswerFiles {
 
   /** The content, or the error that prevents reading it. */
   read(number: number): Uint8Array | MaceKenError {
-    try {
-      return readPiece(this.#disk, this.#directory, this.#salt, answersName(number), number);
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return error;
-    }
+    return orLogError(() => readPiece(this.#disk, this.#directory, this.#salt, answersName(number), number));
   }
 
   /** Call this when a snapshot has been installed: removes the files numbered up to `last` that it does not need. */

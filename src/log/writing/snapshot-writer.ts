@@ -64,10 +64,12 @@ export class SnapshotWriter {
   #file: DiskFile | null = null;
   #position = 0;
   #pieces = 0;
-  #totalBytes = 0;
+  /** Size of the chunks written so far. */
+  writtenBytes = 0;
   #syncedBytes = 0;
   #syncing = false;
-  #error: MaceKenError | null = null;
+  /** The error that stopped the snapshot, or null; finish reports it too. */
+  error: MaceKenError | null = null;
   #callback: SnapshotCallback | null = null;
   #needed = Infinity;
   #chunks = 0;
@@ -97,23 +99,13 @@ export class SnapshotWriter {
     return this.#position - this.#syncedBytes;
   }
 
-  /** Size of the chunks written so far. */
-  get writtenBytes(): number {
-    return this.#totalBytes;
-  }
-
-  /** The error that stopped the snapshot, or null; finish reports it too. */
-  get error(): MaceKenError | null {
-    return this.#error;
-  }
-
   /** Adds a chunk. The caller may reuse its buffer afterwards. Does nothing after an error. */
   write(chunk: Uint8Array): void {
-    assert(this.#state === "writing" || this.#error !== null, "write to a finished snapshot");
-    if (this.#error !== null) return;
+    assert(this.#state === "writing" || this.error !== null, "write to a finished snapshot");
+    if (this.error !== null) return;
     try {
       this.#piece(pieceKinds.chunk, chunk);
-      this.#totalBytes += chunk.length;
+      this.writtenBytes += chunk.length;
       this.#chunks++;
       this.#considerSync();
     } catch (error) {
@@ -127,8 +119,8 @@ export class SnapshotWriter {
    * back with null when the snapshot is durable under its final name and replaces the log before it.
    */
   finish(blocks: ReadonlySet<number>, callback: SnapshotCallback): void {
-    if (this.#error !== null) {
-      callback(this.#error);
+    if (this.error !== null) {
+      callback(this.error);
       return;
     }
     assert(this.#state === "writing", "a snapshot is finished once");
@@ -161,7 +153,7 @@ export class SnapshotWriter {
     this.#state = "renaming";
     try {
       if (this.#blocks.size > 0) this.#piece(pieceKinds.blocks, encodeBlocks(this.#blocks));
-      const end = { chunks: this.#chunks, totalBytes: this.#totalBytes, durableGroup: group, durableTurn: turn };
+      const end = { chunks: this.#chunks, totalBytes: this.writtenBytes, durableGroup: group, durableTurn: turn };
       this.#piece(pieceKinds.end, encodeEnd(end));
       this.#sync(() => this.#rename());
     } catch (error) {
@@ -197,7 +189,7 @@ export class SnapshotWriter {
         return;
       }
       this.#syncedBytes = upTo;
-      if (this.#error !== null) return;
+      if (this.error !== null) return;
       then();
       if (this.#state === "waiting") this.durableAdvanced();
     });
@@ -228,7 +220,7 @@ export class SnapshotWriter {
 
   #stop(error: unknown): void {
     if (!(error instanceof DiskError) && !(error instanceof MaceKenError)) throw error;
-    assert(this.#error === null, "a snapshot ends once");
+    assert(this.error === null, "a snapshot ends once");
     if (this.#file !== null) {
       this.#work.close(this.#file);
       this.#work.remove(this.#path);
@@ -238,7 +230,7 @@ export class SnapshotWriter {
   }
 
   #end(error: MaceKenError | null, name: string | null): void {
-    this.#error = error;
+    this.error = error;
     this.#state = "ended";
     this.#options.onEnded(name, this.#blocks);
     const callback = this.#callback;

@@ -65,12 +65,12 @@ interface Job {
   stepsOf(writer: SortedFileWriter): WritingSteps;
   done(result: SortedJobResult): void;
   /** Whether an older file with this name was searched for, and removed. */
-  isNameCleared: boolean;
-  open: { readonly file: DiskFile; readonly steps: Generator<void, SortedFileSize | undefined> } | undefined;
+  isNameCleared?: true;
+  open?: { readonly file: DiskFile; readonly steps: Generator<void, SortedFileSize | undefined> };
   /** Set while another thread computes the bytes. */
-  offloaded: OffloadedMerge | undefined;
+  offloaded?: OffloadedMerge | undefined;
   /** Set when the last byte is written. */
-  size: SortedFileSize | undefined;
+  size?: SortedFileSize | undefined;
   stepCount: number;
   writtenBytes: number;
   syncedBytes: number;
@@ -115,16 +115,7 @@ export class SortedJobs {
     const { offloader, directory } = this.#options;
     const offload: Job["offload"] = () => merge && offloader?.begin(directory, merge, () => this.onRunnable());
     const isMerge = merge !== undefined;
-    const progress = {
-      isNameCleared: false,
-      open: undefined,
-      offloaded: undefined,
-      size: undefined,
-      stepCount: 0,
-      writtenBytes: 0,
-      syncedBytes: 0,
-      isSyncing: false,
-    };
+    const progress = { stepCount: 0, writtenBytes: 0, syncedBytes: 0, isSyncing: false };
     this.#jobs.add({ id, path: this.#pathOf(id.number), isMerge, offload, stepsOf, done, ...progress });
     this.onRunnable();
   }
