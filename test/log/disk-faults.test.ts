@@ -9,7 +9,8 @@ import {
   alwaysBlocking,
   type SyncPolicy,
 } from "#maceken/log/writing/sync-policy.js";
-import { directory, TestNode, Truth } from "./harness.ts";
+import { listLogFiles } from "#maceken/log/disk/file-names.js";
+import { directory, smallSegments, TestNode, Truth } from "./harness.ts";
 
 function newDisk(): TestDisk {
   const disk = new TestDisk();
@@ -148,6 +149,8 @@ test("F08: no space for the next segment: reserved turns false, and true again w
   node.log.tryReserve();
   disk.settle();
   assert.equal(node.log.reserved, true);
+  const next = listLogFiles(disk, directory).segments.at(1);
+  assert.equal(disk.contents(`${directory}/${next?.name}`).length, smallSegments.segmentBytes);
   assert.deepEqual(node.reservedChanges, [false, true]);
   for (let i = 0; i < 30; i++) {
     node.append();

@@ -17,7 +17,7 @@ export function retireModule(code: string, program: Node): string {
   const output = new MagicString(code);
   const declarations = (program["body"] as Node[]).map((statement): Node => statement["declaration"] ?? statement);
   const classes = new Set(
-    declarations.flatMap(({ type, id }): string => (type === "ClassDeclaration" && id !== null ? id.name : [])),
+    declarations.flatMap(({ type, id }): string[] => (type === "ClassDeclaration" && id !== null ? [id.name] : [])),
   );
   const symbolOf = (scopes: readonly ClassScope[], name: string): string | undefined => {
     const scope = scopes.findLast(({ privates }) => privates.has(name));

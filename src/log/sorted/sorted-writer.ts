@@ -39,6 +39,8 @@ type WriterTarget = DiskFile | ((bytes: Uint8Array) => void);
 
 /** All methods throw DiskErrors. */
 export class SortedFileWriter {
+  /** The bytes that were passed to the disk so far. */
+  writtenBytes = 0;
   readonly #disk: Disk;
   readonly #target: WriterTarget;
   readonly #salt: number;
@@ -48,7 +50,6 @@ export class SortedFileWriter {
   readonly #index = new BlockBuilder();
   readonly #top = new BlockBuilder();
   #hashes: number[] = [];
-  #writtenBytes = 0;
   #entries = 0;
   #tombstones = 0;
 
@@ -61,7 +62,7 @@ export class SortedFileWriter {
   }
 
   get #position(): number {
-    return this.#writtenBytes + this.#out.length;
+    return this.writtenBytes + this.#out.length;
   }
 
   /** Keys must ascend. A value of more than `valueChunkBytes` needs `addChunks`. */
@@ -110,7 +111,7 @@ export class SortedFileWriter {
     writeFooter(this.#out, { top, ...counts, salt: this.#salt });
     this.#seal(start);
     this.#flush();
-    return { bytes: this.#writtenBytes, ...counts };
+    return { bytes: this.writtenBytes, ...counts };
   }
 
   #addEntry(key: KeyBytes, kind: EntryKind, value: Uint8Array): void {
@@ -157,7 +158,7 @@ export class SortedFileWriter {
   /** Appends the checksum of the buffer's bytes from `start` on, and returns where they are in the file. */
   #seal(start: number): FilePointer {
     const out = this.#out;
-    const pointer = { position: this.#writtenBytes + start, length: out.length - start };
+    const pointer = { position: this.writtenBytes + start, length: out.length - start };
     out.u32(blockChecksum(this.#disk, this.#salt, pointer.position, out.bytes.subarray(start, out.length)));
     if (out.length >= bufferBytes) this.#flush();
     return pointer;
@@ -167,8 +168,8 @@ export class SortedFileWriter {
     const out = this.#out;
     if (out.length === 0) return;
     if (typeof this.#target === "function") this.#target(out.view());
-    else this.#disk.write(this.#target, this.#writtenBytes, out.bytes, 0, out.length);
-    this.#writtenBytes += out.length;
+    else this.#disk.write(this.#target, this.writtenBytes, out.bytes, 0, out.length);
+    this.writtenBytes += out.length;
     out.reset();
   }
 }
