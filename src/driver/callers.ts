@@ -5,6 +5,8 @@
 const slotCount = 1024;
 
 export class Callers<Caller> {
+  /** The number of waiting callers. */
+  size = 0;
   /** The number of the first request. */
   readonly #first: number;
   #count = 0;
@@ -12,16 +14,11 @@ export class Callers<Caller> {
   readonly #latest: (Caller | undefined)[] = [];
   /** The callers that have dropped out of the ring buffer, by the offset of their request from the first one. */
   readonly #earlier = new Map<number, Caller>();
-  #waiting = 0;
 
   constructor(first: number) {
     this.#first = first;
   }
 
-  /** The number of waiting callers. */
-  get size(): number {
-    return this.#waiting;
-  }
 
   /** Returns the number of the request. */
   add(caller: Caller): number {
@@ -29,7 +26,7 @@ export class Callers<Caller> {
     const before = this.#latest[at % slotCount];
     if (before !== undefined) this.#earlier.set(at - slotCount, before);
     this.#latest[at % slotCount] = caller;
-    this.#waiting++;
+    this.size++;
     return this.#first + at;
   }
 
@@ -51,7 +48,7 @@ export class Callers<Caller> {
       caller = this.#earlier.get(at);
       this.#earlier.delete(at);
     }
-    if (caller !== undefined) this.#waiting--;
+    if (caller !== undefined) this.size--;
     return caller;
   }
 

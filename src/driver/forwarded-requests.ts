@@ -136,14 +136,16 @@ interface Line {
 }
 
 export class ForwardedRequests {
+  /** How many requests of this part wait for other parts. */
+  size = 0;
+  /** Whether this process has told the other parts that it takes no more requests. */
+  isLeaving = false;
   readonly #part: NodePart;
   readonly #ports: ForwardingPorts;
   readonly #links: readonly Link[];
   readonly #lines = new Map<number, Line>();
   /** The last turn of the process before this one. */
   readonly #recoveredTurn: number;
-  #waiting = 0;
-  #isLeaving = false;
 
   constructor(part: NodePart, ports: ForwardingPorts) {
     this.#part = part;
@@ -166,10 +168,6 @@ export class ForwardedRequests {
     }));
   }
 
-  /** How many requests of this part wait for other parts. */
-  get size(): number {
-    return this.#waiting;
-  }
 
   /** Like `size`, without the commands of operators. */
   get requestCount(): number {
@@ -202,10 +200,6 @@ export class ForwardedRequests {
     return index !== undefined && this.contactWith(index).state !== "silent";
   }
 
-  /** Whether this process has told the other parts that it takes no more requests. */
-  get isLeaving(): boolean {
-    return this.#isLeaving;
-  }
 
   /** Returns the secret with which the part signs tickets, or an empty string if it is not known. */
   ticketSecretOf(index: number): string {
@@ -227,11 +221,11 @@ export class ForwardedRequests {
     const link = this.#links[index]!;
     const waiting: Waiting = { asked, sequence: unsent };
     link.waiting.set(number, waiting);
-    this.#waiting++;
+    this.size++;
     if (typeof asked !== "string" && asked.mustRead instanceof LiveRead) link.watches.ask(number, asked.mustRead);
     const { maxWaitingRequests } = this.#ports.kernel.view.limits;
     // Each part keeps its share, so that the requests for one that hangs do not crowd out those for the others.
-    if (this.#waiting > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
+    if (this.size > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
       this.#refuse(link, number, asked, `${link.waiting.size - 1} requests wait for ${this.#nameOf(link)}`);
     else if (link.line?.phase !== "ready") this.#watchAbsence(link);
     else if (!link.contact.isSuspected) this.#send(link.line, number, waiting);
@@ -258,7 +252,7 @@ export class ForwardedRequests {
    * Delivers an outcome. The request may be one of an earlier process of this part, whose client may still wait there.
    */
   #settle(link: Link, number: number, outcome: Outcome<unknown>): void {
-    if (link.waiting.delete(number)) this.#waiting--;
+    if (link.waiting.delete(number)) this.size--;
     this.#ports.answered(number, outcome);
   }
 
@@ -394,7 +388,7 @@ export class ForwardedRequests {
 
   /** Tells the other part that this one takes requests, unless this one is leaving or still has to ignore some. */
   #openIntake(line: Line): void {
-    if (this.#isLeaving || line.intake !== "closed") return;
+    if (this.isLeaving || line.intake !== "closed") return;
     line.intake = "open";
     // The other part asks all its live queries again when it hears `ready`.
     line.link.watches.stopServing();
@@ -597,8 +591,8 @@ export class ForwardedRequests {
 
   /** Tells the other parts to keep further requests for the next process of this part. */
   leave(): void {
-    if (this.#isLeaving) return;
-    this.#isLeaving = true;
+    if (this.isLeaving) return;
+    this.isLeaving = true;
     for (const line of this.#lines.values()) {
       if (line.intake !== "open") continue;
       line.intake = "closing";
@@ -613,7 +607,7 @@ export class ForwardedRequests {
    */
   left(): void {
     const { executed } = this.#ports.kernel.view;
-    if (this.#isLeaving)
+    if (this.isLeaving)
       for (const line of this.#lines.values()) this.#sendControl(line, forwardedKinds.left, executed);
     this.flush();
   }
@@ -623,8 +617,8 @@ export class ForwardedRequests {
    * open, because closing one fails the requests on it that cannot be repeated.
    */
   stay(): void {
-    if (!this.#isLeaving) return;
-    this.#isLeaving = false;
+    if (!this.isLeaving) return;
+    this.isLeaving = false;
     for (const line of this.#lines.values()) this.#openIntake(line);
   }
 
@@ -638,7 +632,7 @@ export class ForwardedRequests {
       for (const [number, { asked, sequence }] of link.waiting) {
         if (typeof asked === "string" || (sequence !== unsent && !mayRepeat(asked))) continue;
         link.waiting.delete(number);
-        this.#waiting--;
+        this.size--;
         taken.push([number, asked]);
       }
     return taken;

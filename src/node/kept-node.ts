@@ -37,6 +37,7 @@ const restarts = new Set<Promise<unknown>>();
 const deadOwnerMs = 10_000;
 
 export class KeptNode<S> {
+  isStopped = false;
   #options: GivenNodeOptions<S>;
   /** The node that was started last. It may have stopped. */
   #node: MaceNode<S> | undefined;
@@ -48,7 +49,6 @@ export class KeptNode<S> {
   #earlier: RunningNode[] = [];
   #edits: EditedApps | undefined;
   #isEdited = false;
-  #isStopped = false;
   #handle: MaceNode<S> | undefined;
   #host: Host | undefined;
 
@@ -103,7 +103,7 @@ export class KeptNode<S> {
 
   #ready(): Promise<MaceNode<S>> {
     if (this.#starting !== undefined) return this.#starting;
-    if (this.#isStopped)
+    if (this.isStopped)
       return this.#node === undefined
         ? Promise.reject(new MaceKenError("MK_CLIENT_STOPPED", "the node has stopped"))
         : Promise.resolve(this.#node);
@@ -179,7 +179,7 @@ export class KeptNode<S> {
 
   /** See `Host.restart`. */
   async #restart(storedVersion: number): Promise<Submit> {
-    if (this.#isStopped) return (request, answered) => answered(backpressureOutcome(request, "the node has stopped"));
+    if (this.isStopped) return (request, answered) => answered(backpressureOutcome(request, "the node has stopped"));
     const { takenOver } = nodeInternals(this.#node!);
     const once = { takeOver: false, takeBackFrom: storedVersion, waitForDirectoryMs: deadOwnerMs };
     this.#starting = this.#startWith(this.#options, once).then(() => this.#node!);
@@ -188,7 +188,7 @@ export class KeptNode<S> {
       running.takenOver.push(...takenOver);
       return running.call;
     } catch (error) {
-      this.#isStopped = true;
+      this.isStopped = true;
       throw error;
     } finally {
       this.#starting = undefined;
@@ -248,7 +248,7 @@ export class KeptNode<S> {
         ? this.#use((node) => node.admin(request))
         : this.#middleware("admin", request, response, next)) as MaceNode<S>["admin"],
     stop: async () => {
-      this.#isStopped = true;
+      this.isStopped = true;
       this.#edits?.stop();
       if (this.#starting !== undefined) await this.#starting.catch(() => {});
       await this.#node?.stop();
@@ -256,9 +256,6 @@ export class KeptNode<S> {
     },
   };
 
-  get isStopped(): boolean {
-    return this.#isStopped;
-  }
 }
 
 /** The fields of a node that stay the same until it starts again. */

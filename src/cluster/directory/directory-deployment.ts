@@ -39,24 +39,21 @@ export interface DirectoryDeploymentOptions {
 }
 
 export class DirectoryDeployment {
+  hasCommitted: boolean;
   readonly #options: DirectoryDeploymentOptions;
   readonly #deployer: Deployer;
   /** The version that all parts had at the start, if that is known. */
   readonly #commonVersion: number | undefined;
-  #hasCommitted: boolean;
 
   constructor(options: DirectoryDeploymentOptions) {
     const noted = readNotedVersion(options.directory);
     this.#options = options;
     this.#deployer = new Deployer(options.processes);
     this.#commonVersion = noted?.isMixed === false ? noted.version : undefined;
-    this.#hasCommitted = options.isResumed;
+    this.hasCommitted = options.isResumed;
     if (noted?.isMixed === true) this.#expectMixed(noted.version);
   }
 
-  get hasCommitted(): boolean {
-    return this.#hasCommitted;
-  }
 
   /** Resolves when every part has its owner among the new processes. */
   async run(): Promise<void> {
@@ -86,7 +83,7 @@ export class DirectoryDeployment {
   get #view(): DirectoryView {
     const { old, isHeld } = this.#options;
     const { stages } = this.#deployer;
-    return { stages, old, changesVersion: this.#changesVersion, hasCommitted: this.#hasCommitted, isHeld: isHeld() };
+    return { stages, old, changesVersion: this.#changesVersion, hasCommitted: this.hasCommitted, isHeld: isHeld() };
   }
 
   get #changesVersion(): boolean {
@@ -96,12 +93,12 @@ export class DirectoryDeployment {
   #beforeCommit(index: number): void {
     const { directory, processes, old } = this.#options;
     const { launched } = processes;
-    if (!this.#hasCommitted && this.#changesVersion) {
+    if (!this.hasCommitted && this.#changesVersion) {
       writeNotedVersion(directory, { version: launched.version!, isMixed: true });
       this.#expectMixed(launched.version!);
     }
-    if (!this.#hasCommitted) old?.commit(launched);
-    this.#hasCommitted = true;
+    if (!this.hasCommitted) old?.commit(launched);
+    this.hasCommitted = true;
     old?.take(index);
   }
 

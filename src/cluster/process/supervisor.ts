@@ -21,9 +21,10 @@ export interface RestartPolicy<Process, End = ChildEnd> {
 }
 
 export class Supervisor<Process, End = ChildEnd> {
+  /** Whether a process runs or is going to start. */
+  isWanted = false;
+  process: Process | undefined;
   readonly #policy: RestartPolicy<Process, End>;
-  #process: Process | undefined;
-  #isWanted = false;
   #timer: NodeJS.Timeout | undefined;
   #backoffMs: number;
 
@@ -32,18 +33,11 @@ export class Supervisor<Process, End = ChildEnd> {
     this.#backoffMs = policy.minBackoffMs;
   }
 
-  get process(): Process | undefined {
-    return this.#process;
-  }
 
-  /** Whether a process runs or is going to start. */
-  get isWanted(): boolean {
-    return this.#isWanted;
-  }
 
   /** Starts a process after the delay, unless one is running. The delay replaces any earlier one. */
   start(delayMs = 0): void {
-    this.#isWanted = true;
+    this.isWanted = true;
     this.#cancelTimer();
     if (delayMs === 0) return this.retry();
     this.#timer = setTimeout(() => this.start(), delayMs);
@@ -51,22 +45,22 @@ export class Supervisor<Process, End = ChildEnd> {
 
   /** Starts a process if one is wanted and nothing delays it. */
   retry(): void {
-    if (!this.#isWanted || this.#process !== undefined || this.#timer !== undefined) return;
+    if (!this.isWanted || this.process !== undefined || this.#timer !== undefined) return;
     if (this.#policy.mayLaunch?.() === false) return;
-    this.#process = this.#policy.launch((end) => this.#ended(end));
+    this.process = this.#policy.launch((end) => this.#ended(end));
     this.#policy.onChange?.();
   }
 
   /** Leaves the process running, but starts no other. */
   release(): void {
-    this.#isWanted = false;
+    this.isWanted = false;
     this.#cancelTimer();
   }
 
   /** Ends the supervision of the process, and returns it. Its `onEnd` must not be called after this. */
   detach(): Process | undefined {
-    const process = this.#process;
-    this.#process = undefined;
+    const process = this.process;
+    this.process = undefined;
     this.release();
     return process;
   }
@@ -81,9 +75,9 @@ export class Supervisor<Process, End = ChildEnd> {
   }
 
   #ended(end: End): void {
-    const process = this.#process!;
-    this.#process = undefined;
-    if (this.#isWanted) this.#restart(this.#policy.delayAfter(process, end, this.#backoffMs));
+    const process = this.process!;
+    this.process = undefined;
+    if (this.isWanted) this.#restart(this.#policy.delayAfter(process, end, this.#backoffMs));
     this.#policy.onChange?.();
   }
 

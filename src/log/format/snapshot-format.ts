@@ -87,7 +87,7 @@ export function decodeEnd(bytes: Uint8Array): SnapshotEnd {
 /** The numbers of the blocks that a snapshot needs; their count comes last, so that the piece can be found from its end. */
 export function encodeBlocks(blocks: ReadonlySet<number>): Uint8Array {
   const bytes = new Uint8Array(blocksBytes(blocks.size));
-  blocks.values().forEach((block, index) => putU48(bytes, 6 * index, block));
+  [...blocks].forEach((block, index) => putU48(bytes, 6 * index, block));
   putU32(bytes, 6 * blocks.size, blocks.size);
   return bytes;
 }

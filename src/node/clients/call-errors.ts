@@ -43,10 +43,6 @@ export function asMistake(error: MaceKenError): MaceKenError {
   return error;
 }
 
-function isMistake(error: unknown): boolean {
-  return error instanceof MaceKenError && (mistakes.has(error.code) || markedMistakes.has(error));
-}
-
 function isCallError(error: unknown): error is CallError {
   return error instanceof Rejection || error instanceof MaceKenError;
 }
@@ -59,7 +55,7 @@ function isUnanswered(error: CallError): error is MaceKenError {
 function statusFor(error: CallError): number | undefined {
   const { status } = error as { readonly status?: unknown };
   if (typeof status === "number" && status >= 400 && status <= 599) return status;
-  if (isMistake(error)) return undefined;
+  if (error instanceof MaceKenError && (mistakes.has(error.code) || markedMistakes.has(error))) return undefined;
   const usual = isUnanswered(error) ? unanswered[error.code] : statusOf(error);
   return usual === 500 ? undefined : usual;
 }
@@ -105,13 +101,7 @@ function headersOf(error: CallError, status: number): Record<string, string> {
   return status === 503 && error instanceof MaceKenError ? { "retry-after": "1" } : {};
 }
 
-interface ErrorAnswer {
-  readonly status: number;
-  readonly headers: Record<string, string>;
-  readonly body: string;
-}
-
-function answerTo(error: unknown): ErrorAnswer | undefined {
+function answerTo(error: unknown): { status: number; headers: Record<string, string>; body: string } | undefined {
   if (!isCallError(error)) return undefined;
   const status = statusFor(error);
   if (status === undefined) return undefined;

@@ -5,8 +5,8 @@
 import type { ClientSession } from "../http/http-protocol.ts";
 
 export class CallNumbers {
+  last = 0;
   readonly #id: string;
-  #last = 0;
   #acknowledged = 0;
   /** Answered calls with numbers above `acknowledged`: those that overtook an older call. */
   readonly #answered = new Set<number>();
@@ -15,16 +15,13 @@ export class CallNumbers {
     this.#id = id;
   }
 
-  get last(): number {
-    return this.#last;
-  }
 
   get unacknowledged(): number {
-    return this.#last - this.#acknowledged;
+    return this.last - this.#acknowledged;
   }
 
   begin(): number {
-    return ++this.#last;
+    return ++this.last;
   }
 
   /**

@@ -217,28 +217,7 @@ function classifyResponse(response: IncomingMessage, body: Buffer): Try {
   // A proxy answers 502 or 504 if the node is away; 408 asks for the same request again.
   if (status === 408 || status === 502 || status === 504 || (status === 503 && !isOurs))
     return { kind: "again", reason: `HTTP status ${status}`, afterMs: askedPauseMs(response) };
-  if (!isOurs && status === 429)
-    return {
-      kind: "again",
-      reason: `HTTP status 429: ${beginningOf(body)}`,
-      afterMs: askedPauseMs(response),
-      isBinding: isRetryAfterExact(response.headers["retry-after"]),
-    };
-  if (!isOurs && (status === 401 || status === 403)) {
-    const error = new MaceKenError("MK_UNAUTHENTICATED", `HTTP status ${status}: ${beginningOf(body)}`);
-    return { kind: "outcome", outcome: { ok: false, error }, isForeign: true };
-  }
-  if (!isOurs && (status === 413 || status === 414 || status === 431)) {
-    const error = new MaceKenError("MK_TOO_LARGE", `HTTP status ${status}: ${beginningOf(body)}`, {
-      remedy: "Send smaller arguments or headers, or raise the limit of the server in front of the node.",
-    });
-    return { kind: "outcome", outcome: { ok: false, error }, isForeign: true };
-  }
-  if (!isOurs)
-    return {
-      kind: "never",
-      reason: `this is no answer of a MaceKen node: HTTP status ${status}, ${beginningOf(body)}`,
-    };
+  if (!isOurs) return classifyForeign(response, body.toString("utf8", 0, 200).replaceAll(/\s+/g, " ").trim());
   let outcome: Outcome<unknown>;
   try {
     outcome = decodeOutcome(body);
@@ -258,7 +237,19 @@ function askedPauseMs({ headers }: IncomingMessage): number {
   return parseRetryAfterMs(headers["retry-after"], wallMs());
 }
 
-/** The start of a body for an error message, if the answer is from another server or from the program itself. */
-function beginningOf(body: Buffer): string {
-  return body.toString("utf8", 0, 200).replaceAll(/\s+/g, " ").trim();
+/** The answer is from another server, or from the program itself. `beginning` is the start of its body. */
+function classifyForeign(response: IncomingMessage, beginning: string): Try {
+  const status = response.statusCode!;
+  const reason = `HTTP status ${status}: ${beginning}`;
+  const refusal = (error: MaceKenError): Try => ({ kind: "outcome", outcome: { ok: false, error }, isForeign: true });
+  if (status === 429) {
+    const isBinding = isRetryAfterExact(response.headers["retry-after"]);
+    return { kind: "again", reason, afterMs: askedPauseMs(response), isBinding };
+  }
+  if (status === 401 || status === 403) return refusal(new MaceKenError("MK_UNAUTHENTICATED", reason));
+  if (status === 413 || status === 414 || status === 431) {
+    const remedy = "Send smaller arguments or headers, or raise the limit of the server in front of the node.";
+    return refusal(new MaceKenError("MK_TOO_LARGE", reason, { remedy }));
+  }
+  return { kind: "never", reason: `this is no answer of a MaceKen node: HTTP status ${status}, ${beginning}` };
 }

@@ -11,8 +11,6 @@ const endTimeoutMs = 5_000;
 
 export class LineChannel<Sent extends object, Received extends object> {
   readonly #socket: Socket;
-  /** The beginning of a line whose end has not arrived. */
-  #text = "";
   readonly #waiting: (() => void)[] = [];
   /** The oldest entry is first. Each stands for a caller that waits, so the limits for callers bound their number. */
   readonly #backlog = new Set<() => Sent | undefined>();
@@ -22,15 +20,18 @@ export class LineChannel<Sent extends object, Received extends object> {
     this.#socket = socket;
     socket.setEncoding("utf8");
     socket.on("error", () => socket.destroy());
+    /** The beginning of a line whose end has not arrived. */
+    let begun = "";
     socket.on("data", (text: string) => {
       const pieces = text.split("\n");
       const rest = pieces.pop()!;
       for (const piece of pieces) {
-        const message = this.#parse(this.#text + piece);
+        const message = this.#parse(begun + piece);
+        begun = "";
         if (message === undefined) return this.close();
         onMessage(message);
       }
-      this.#text += rest;
+      begun += rest;
       this.#wake();
     });
     socket.once("close", () => {
@@ -41,7 +42,6 @@ export class LineChannel<Sent extends object, Received extends object> {
 
   /** Returns undefined if the line is damaged. Both processes then act as if the other one had gone. */
   #parse(line: string): Received | undefined {
-    this.#text = "";
     try {
       return JSON.parse(line) as Received;
     } catch {

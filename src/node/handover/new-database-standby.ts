@@ -425,16 +425,8 @@ export class Standby implements Predecessor {
     const owner = this.#owner === undefined ? "unknown" : nameOfProcess(this.#owner);
     const ageMs = this.ageMs < Infinity ? this.ageMs : null;
     const threads = missingThreadsOf(this.#options.found.directory, options.part?.index);
-    return {
-      name,
-      standbyOf: owner,
-      version: app.version,
-      executed,
-      ageMs,
-      ...threads,
-      pid: process.pid,
-      counters: {},
-    };
+    const { version } = app;
+    return { name, standbyOf: owner, version, executed, ageMs, ...threads, pid: process.pid, counters: {} };
   }
 }
 

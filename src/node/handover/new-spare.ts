@@ -10,7 +10,7 @@ import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { SpareRole } from "../process/spare-ports.ts";
-import { followLog, localFollowerPorts, type Round } from "./follow-log.ts";
+import { followLog, localFollowerPorts, type LogWriter, type Round } from "./follow-log.ts";
 import { type Predecessor, StartAgain, type Successor, type TakenNode } from "./new-process.ts";
 
 /** A promotion has to read what the node has written in this time. */
@@ -64,11 +64,7 @@ export class FollowingSpare implements Predecessor {
       requireSameWriter();
       return true;
     };
-    return followLog(
-      node,
-      follower,
-      { read: (action) => this.read(action), takeOrWait, diverged: () => new StartAgain() },
-      ports,
-    );
+    const writer: LogWriter = { read: (action) => this.read(action), takeOrWait, diverged: () => new StartAgain() };
+    return followLog(node, follower, writer, ports);
   }
 }

@@ -229,10 +229,8 @@ export class HandOver {
       this.#decided();
       http?.resume();
       if (!this.#channel.isOpen) return this.#onOtherGone();
-      return this.#channel.send({
-        say: "busy",
-        why: `${kernel.view.waitingRequests} requests still wait for their turns`,
-      });
+      const why = `${kernel.view.waitingRequests} requests still wait for their turns`;
+      return this.#channel.send({ say: "busy", why });
     }
     driver.end();
     while (kernel.view.durable < kernel.view.executed && driver.failure === undefined) await this.#nextRound(http);

@@ -7,7 +7,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { textIfReadable } from "../../system/files.ts";
 import { allowsOrigin, refusalOf, type AdminAccess, type QuestionRoute } from "./admin-access.ts";
-import { errorAnswer, textAnswer } from "./http-answer.ts";
+import { errorAnswer, textAnswer, uncachedJsonHeaders, withHeaders } from "./http-answer.ts";
 import { BodyMemory } from "./http-body.ts";
 import { ParsedBody, type HttpAnswer, type HttpExchange } from "./http-exchange.ts";
 import { bodyFormat, pathOf } from "./http-request.ts";
@@ -40,7 +40,6 @@ const pageHeaders = [
   ...["content-security-policy", "frame-ancestors 'none'", "x-content-type-options", "nosniff"],
   ...["referrer-policy", "no-referrer"],
 ];
-const answerHeaders = ["content-type", "application/json", "cache-control", "no-store"];
 const preflightHeaders = ["access-control-allow-headers", "authorization, content-type"];
 const maxQuestionBytes = 64 * 1024;
 
@@ -133,7 +132,7 @@ export class AdminPages {
     const shared = allowsOrigin(headers, access)
       ? ["access-control-allow-origin", headers.origin!, "vary", "origin"]
       : [];
-    const send = (answer: HttpAnswer): void => exchange.answer({ ...answer, headers: [...answer.headers, ...shared] });
+    const send = (answer: HttpAnswer): void => exchange.answer(withHeaders(answer, ...shared));
     const meant = new URLSearchParams(exchange.url.split("?")[1]).get("node");
     if (exchange.method === "OPTIONS") send({ status: 200, headers: preflightHeaders, body: "" });
     else if (exchange.method !== "POST") send(wrongMethod(exchange, "POST, OPTIONS"));
@@ -151,23 +150,20 @@ export class AdminPages {
       const isBadQuery = route === "/history" && error.code === "MK_USAGE";
       send(errorAnswer(error, isBadQuery ? { status: 400 } : {}));
     };
+    const refusal = refusalOf(exchange.allHeaders(), access, route, this.#options.name);
+    if (refusal !== undefined) return refuse(refusal);
     try {
-      const refusal = refusalOf(exchange.allHeaders(), access, route, this.#options.name);
-      if (refusal !== undefined) throw refusal;
       bodyFormat(exchange.headers);
     } catch (error) {
       return refuse(error);
     }
+    const answer = async (body: Buffer | string | ParsedBody): Promise<void> => {
+      const question = questionAt(route, body instanceof ParsedBody ? body.value : parse(body));
+      send({ status: 200, headers: uncachedJsonHeaders, body: await this.#options.ask(question) });
+    };
     exchange.readBody(
       { maxBytes: maxQuestionBytes, memory: this.#memory },
-      (body) => {
-        const answered = async (): Promise<void> => {
-          const given = body instanceof ParsedBody ? body.value : parse(body);
-          const question = questionAt(route, given);
-          send({ status: 200, headers: answerHeaders, body: await this.#options.ask(question) });
-        };
-        void answered().catch(refuse);
-      },
+      (body) => void answer(body).catch(refuse),
       (why) =>
         refuse(new MaceKenError(why === "tooLarge" ? "MK_TOO_LARGE" : "MK_HTTP_BAD_REQUEST", `the body is ${why}`)),
     );

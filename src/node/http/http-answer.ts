@@ -16,6 +16,7 @@ import { codecOf, shownAs } from "../../codec/value-codec.ts";
 import { fieldText } from "../../observe/format/field-text.ts";
 
 const jsonHeaders = ["content-type", "application/json"];
+export const uncachedJsonHeaders: readonly string[] = [...jsonHeaders, "cache-control", "no-store"];
 const valueHeaders = ["content-type", valueMediaType];
 
 /**
@@ -103,6 +104,11 @@ export function refusalAnswer(
 function acceptedInstead({ details }: Rejection | MaceKenError): string[] {
   const { acceptEncoding } = (details ?? {}) as { readonly acceptEncoding?: string };
   return acceptEncoding === undefined ? ["accept", "application/json"] : ["accept-encoding", acceptEncoding];
+}
+
+/** `more`: names and values in turn. */
+export function withHeaders({ status, headers, body }: HttpAnswer, ...more: readonly string[]): HttpAnswer {
+  return { status, headers: [...headers, ...more], body };
 }
 
 export function textAnswer(type: string, body: string): HttpAnswer {

@@ -128,15 +128,12 @@ const emptyBody = Buffer.alloc(0);
  * answer.
  */
 export function discardBody(request: IncomingMessage, afterMs: number, then: () => void): void {
-  let called = false;
   const once = (): void => {
-    if (called) return;
-    called = true;
+    request.off("end", once).off("close", once);
     clearTimeout(timer);
     then();
   };
-  const timer = setTimeout(once, afterMs);
-  timer.unref();
+  const timer = setTimeout(once, afterMs).unref();
   if (request.readableEnded || request.destroyed) once();
   else request.once("end", once).once("close", once).resume();
 }

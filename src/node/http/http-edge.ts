@@ -217,15 +217,10 @@ export class HttpEdge implements HttpHandler {
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(refusalAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
-    const why = this.#options.forwards?.() === true ? undefined : this.#options.notReady();
+    const why = this.#whyNotReady();
     const isStandbyRead = why !== undefined && this.#options.ageMs?.() !== undefined;
     if (why !== undefined && !isStandbyRead)
-      return exchange.answer(
-        orComeAgain(
-          exchange,
-          this.#refusal(new MaceKenError("MK_HELD_BACK", why), format, mayRepeat(exchange.headers)),
-        ),
-      );
+      return this.#refuseOrDefer(exchange, new MaceKenError("MK_HELD_BACK", why), format);
     if (target === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
     if (target.refusal !== undefined) return this.#refuse(exchange, target.refusal, format);
@@ -240,8 +235,12 @@ export class HttpEdge implements HttpHandler {
     void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller }, mount);
       else if (found.refusal !== undefined) exchange.answer(this.#counted(found.refusal));
-      else exchange.answer(orComeAgain(exchange, this.#refusal(found.error, format, mayRepeat(exchange.headers))));
+      else this.#refuseOrDefer(exchange, found.error, format);
     });
+  }
+
+  #whyNotReady(): string | undefined {
+    return this.#options.forwards?.() === true ? undefined : this.#options.notReady();
   }
 
   #identify(
@@ -267,7 +266,7 @@ export class HttpEdge implements HttpHandler {
   #route(exchange: HttpExchange, mount: Mount | undefined): void {
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(refusalAnswer(fault, exchange.headers), true);
-    const why = this.#options.forwards?.() === true ? undefined : this.#options.notReady();
+    const why = this.#whyNotReady();
     if (why !== undefined) return this.#refuse(exchange, new MaceKenError("MK_HELD_BACK", why), "json");
     const limits = { maxBytes: this.limits.maxBodyBytes, memory: this.memory };
     void this.#options.runRoute!(exchange, mount, limits, {
@@ -481,6 +480,10 @@ export class HttpEdge implements HttpHandler {
     exchange.answer(this.#refusal(error, format, isRepeated));
   }
 
+  #refuseOrDefer(exchange: HttpExchange, error: MaceKenError, format: BodyFormat): void {
+    exchange.answer(orComeAgain(exchange, this.#refusal(error, format, mayRepeat(exchange.headers))));
+  }
+
   #refuseBody(exchange: HttpExchange, why: RefusedBody, format: BodyFormat, isRepeated: boolean): void {
     exchange.answer(this.#refusal(bodyError(why, this.limits.maxBodyBytes), format, isRepeated), true);
   }
@@ -488,8 +491,7 @@ export class HttpEdge implements HttpHandler {
   #refusal(error: unknown, format: BodyFormat, isRepeated: boolean): HttpAnswer {
     // Any other error is a bug in MaceKen, and must end the node and not only this request.
     if (!(error instanceof MaceKenError)) throw error;
-    const status = refusalStatusOf(error);
-    return this.#counted(errorAnswer(error, { format, status, isRepeated }));
+    return this.#counted(errorAnswer(error, { format, status: refusalStatusOf(error), isRepeated }));
   }
 
   #counted(answer: HttpAnswer): HttpAnswer {
@@ -504,19 +506,18 @@ export class HttpEdge implements HttpHandler {
 }
 
 function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
-  const headers = ageMs === undefined ? [] : [ageHeader, String(ageMs)];
-  return withNoStore({ ...answer, headers: [...answer.headers, ...headers] });
+  return withNoStore(ageMs === undefined ? answer : withHeaders(answer, ageHeader, String(ageMs)));
 }
 
 function withTurn(answer: HttpAnswer, { live: node, forwards }: EdgeOptions): HttpAnswer {
   if (node === undefined) return answer;
   const turn = node.parts === undefined && forwards?.() !== true ? String(node.turn()) : "-1";
-  return { status: answer.status, headers: [...answer.headers, turnHeader, turn], body: answer.body };
+  return withHeaders(answer, turnHeader, turn);
 }
 
 /** Forbids caching. Caches may otherwise keep the answer to a GET for as long as they like. */
-function withNoStore({ headers, ...answer }: HttpAnswer): HttpAnswer {
-  return { ...answer, headers: [...headers, "cache-control", "no-store"] };
+function withNoStore(answer: HttpAnswer): HttpAnswer {
+  return withHeaders(answer, "cache-control", "no-store");
 }
 
 function bodyError(why: RefusedBody, maxBytes: number): MaceKenError {

@@ -46,15 +46,9 @@ export function isInvalidCursor({ details }: Rejection): boolean {
 const rejectionRemedy = "The service refused this request: its message and details say why.";
 
 export function errorBody(error: Rejection | MaceKenError): string {
-  if (error instanceof MaceKenError) {
-    return JSON.stringify({
-      code: error.code,
-      message: error.message,
-      remedy: error.remedy,
-      details: nearestJson(error.details),
-    });
-  }
   const details = nearestJson(error.details) as { code?: unknown } | null;
+  if (error instanceof MaceKenError)
+    return JSON.stringify({ code: error.code, message: error.message, remedy: error.remedy, details });
   const code = typeof details?.code === "string" ? details.code : "REJECTED";
   const remedy = isInvalidCursor(error) ? errorCodes.MK_CURSOR_INVALID.remedy : rejectionRemedy;
   return JSON.stringify({ code, message: error.message, remedy, details });
@@ -73,8 +67,7 @@ export function nearestJson(value: unknown): unknown {
       if (typeof child === "bigint") return String(child);
       // A few bytes can describe an array with millions of holes, and JSON would write out each of them.
       if (Array.isArray(child) && child.length > Object.keys(child).length + maxHoles) return null;
-      if (child instanceof Map) return [...child];
-      if (child instanceof Set) return [...child];
+      if (child instanceof Map || child instanceof Set) return [...child];
       return child instanceof Error ? { name: child.name, message: child.message } : child;
     }) as string | undefined;
     return text === undefined ? null : JSON.parse(text);

@@ -6,14 +6,12 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { openApiOptionsOf, type HttpOptions } from "../../service/http-options.ts";
 import { identify } from "./authenticate.ts";
-import { errorAnswer, refusalAnswer } from "./http-answer.ts";
+import { errorAnswer, refusalAnswer, uncachedJsonHeaders } from "./http-answer.ts";
 import type { HttpAnswer, HttpExchange } from "./http-exchange.ts";
 import { pathOf } from "./http-request.ts";
 
 const documentName = "openapi.json";
 export const documentPath = `/${documentName}`;
-
-const headers = ["content-type", "application/json", "cache-control", "no-store"];
 
 /** `isShared`: a framework has routes of its own beside those of the node, and may have its own document. */
 export function isForDocument(
@@ -46,7 +44,7 @@ export async function documentAnswer(
   // it is right in any case.
   const prefix = pathOf(head.url).slice(0, -documentPath.length);
   try {
-    return { status: 200, headers, body: text(/^(?:\/[\w.~%-]+)+$/.test(prefix) ? prefix : ".") };
+    return { status: 200, headers: uncachedJsonHeaders, body: text(/^(?:\/[\w.~%-]+)+$/.test(prefix) ? prefix : ".") };
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     return errorAnswer(error);

@@ -68,10 +68,7 @@ export function encodeOutcome(outcome: Outcome<unknown>): Buffer {
 
 /** Throws MK_HTTP_BAD_REQUEST. */
 export function decodeOutcome(body: Uint8Array): Outcome<unknown> {
-  return decode(body, (reader) => {
-    const byte = reader.u8();
-    return outcomeFrom(byte, readMessageValue(reader));
-  });
+  return decode(body, (reader) => outcomeFrom(reader.u8(), readMessageValue(reader)));
 }
 
 function decode<T>(body: Uint8Array, read: (reader: Reader) => T): T {
@@ -96,15 +93,9 @@ export function formatSession({ id, number, acknowledged }: ClientSession): stri
 export function parseSession(text: string): ClientSession {
   const [id, number, acknowledged, ...rest] = text.split(" ");
   const session = { id: id ?? "", number: wholeNumber(number), acknowledged: wholeNumber(acknowledged) };
-  const fits =
-    session.id.length > 0 &&
-    session.id.length <= maxSessionIdLength &&
-    isPrintable(session.id) &&
-    session.number > session.acknowledged;
-  if (!fits || session.acknowledged < 0 || rest.length > 0) {
-    throw new MaceKenError("MK_HTTP_BAD_REQUEST", `the header ${sessionHeader} is not "ID NUMBER ACKNOWLEDGED"`);
-  }
-  return session;
+  const hasId = session.id.length > 0 && session.id.length <= maxSessionIdLength && isPrintable(session.id);
+  if (hasId && session.number > session.acknowledged && session.acknowledged >= 0 && rest.length === 0) return session;
+  throw new MaceKenError("MK_HTTP_BAD_REQUEST", `the header ${sessionHeader} is not "ID NUMBER ACKNOWLEDGED"`);
 }
 
 /** -1 for anything that is not the shortest decimal form of a safe integer. */

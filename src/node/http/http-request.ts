@@ -82,18 +82,12 @@ export function targetOf(path: string): Target | undefined {
   const slash = path.indexOf("/", 1);
   if (path.charCodeAt(0) !== 0x2f || slash < 2 || slash === path.length - 1 || path.indexOf("/", slash + 1) >= 0)
     return undefined;
-  const service = path.slice(1, slash);
-  const method = path.slice(slash + 1);
-  const target = path.includes("%") ? decoded(service, method) : { service, method };
-  return target === undefined || isDotSegment(target.service) || isDotSegment(target.method) ? undefined : target;
-}
-
-function decoded(service: string, method: string): Target | undefined {
-  try {
-    return { service: decodeURIComponent(service), method: decodeURIComponent(method) };
-  } catch {
-    return undefined;
+  if (path.includes("%")) {
+    const segments = decodedSegments(path, 2);
+    return segments && { service: segments[0]!, method: segments[1]! };
   }
+  const target = { service: path.slice(1, slash), method: path.slice(slash + 1) };
+  return isDotSegment(target.service) || isDotSegment(target.method) ? undefined : target;
 }
 
 /** The decoded segments of a path. Undefined if there are more than `max`, or if one is empty, `.`, `..` or not UTF-8. */
@@ -130,13 +124,10 @@ export function bodyFormat(headers: MessageHeaders): BodyFormat {
   if (type === valueMediaType) return "value";
   const [name = "", ...parameters] = (type ?? "")
     .toLowerCase()
-    .split(";")
-    .map((piece) => piece.trim());
-  const charset =
-    parameters
-      .find((parameter) => parameter.startsWith("charset="))
-      ?.slice("charset=".length)
-      .replaceAll('"', "") ?? "utf-8";
+    .trim()
+    .split(/\s*;\s*/);
+  const named = parameters.find((parameter) => parameter.startsWith("charset="));
+  const charset = named?.slice("charset=".length).replaceAll('"', "") ?? "utf-8";
   if (name === "application/json" && (charset === "utf-8" || charset === "utf8")) return "json";
   if (name === valueMediaType) return "value";
   if (name === "application/json")
@@ -154,8 +145,7 @@ export function bodyFormat(headers: MessageHeaders): BodyFormat {
  * ignored.
  */
 export function answerFormat(headers: MessageHeaders): BodyFormat {
-  const accept = headers.accept;
-  return accept !== undefined && accept.includes(valueMediaType) ? "value" : "json";
+  return headers.accept?.includes(valueMediaType) === true ? "value" : "json";
 }
 
 export interface RequestKey {

@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { formatGiven } from "../../base/visible-text.ts";
 
 const maxKeyLength = 255;
+const rule = `has 1 to ${maxKeyLength} printable ASCII characters`;
 const quote = 0x22;
 
 /**
@@ -15,21 +16,18 @@ const quote = 0x22;
  */
 export function idempotencyKeyOf(sent: string, isKnown?: (key: string) => boolean): string {
   const key = sent.charCodeAt(0) === quote ? withoutQuotes(sent) : sent;
-  if (key.length === 0 || key.length > maxKeyLength || !isPrintable(key))
-    throw new MaceKenError(
-      "MK_HTTP_BAD_REQUEST",
-      `an Idempotency-Key has 1 to ${maxKeyLength} printable ASCII characters`,
-    );
+  if (!isValidKey(key)) throw new MaceKenError("MK_HTTP_BAD_REQUEST", `an Idempotency-Key ${rule}`);
   return isKnown === undefined ? key : ([sent, key, withQuotes(key)].find(isKnown) ?? key);
 }
 
 /** Checks a key that a program gives. Errors: MK_USAGE. */
 export function validateIdempotencyKey(key: string): string {
-  if (typeof key === "string" && key.length > 0 && key.length <= maxKeyLength && isPrintable(key)) return key;
-  throw new MaceKenError(
-    "MK_USAGE",
-    `an \`idempotencyKey\` has 1 to ${maxKeyLength} printable ASCII characters, unlike ${formatGiven(key)}`,
-  );
+  if (typeof key === "string" && isValidKey(key)) return key;
+  throw new MaceKenError("MK_USAGE", `an \`idempotencyKey\` ${rule}, unlike ${formatGiven(key)}`);
+}
+
+function isValidKey(key: string): boolean {
+  return key.length > 0 && key.length <= maxKeyLength && isPrintable(key);
 }
 
 /** The header that is read as this key: in quotes if it begins or ends with something that a bare key cannot keep. */

@@ -8,67 +8,59 @@ const chunkLength = 32 * 1024;
 
 /** `findLoss` must have found nothing in the value. Like `JSON.stringify`, this throws a RangeError if the text is too long. */
 export function jsonBytes(value: unknown): Buffer {
-  const encoder = new ChunkedJson();
-  encoder.write(value);
-  return encoder.end();
-}
+  const chunks: Buffer[] = [];
+  let pending = "";
+  let flushedLength = 0;
+  write(value);
+  return Buffer.concat([...chunks, Buffer.from(pending)]);
 
-class ChunkedJson {
-  readonly #chunks: Buffer[] = [];
-  #text = "";
-  #flushedLength = 0;
-
-  write(value: unknown): void {
-    if (typeof value === "string" && value.length > chunkLength) this.#writeString(value);
-    else if (!isPlainContainer(value)) this.#append(JSON.stringify(value) ?? "null");
-    else if (Array.isArray(value)) this.#writeArray(value);
-    else this.#writeObject(value as Record<string, unknown>);
+  function write(part: unknown): void {
+    if (typeof part === "string" && part.length > chunkLength) writeString(part);
+    else if (!isPlainContainer(part)) append(JSON.stringify(part) ?? "null");
+    else if (Array.isArray(part)) writeArray(part);
+    else writeObject(part as Record<string, unknown>);
   }
 
-  end(): Buffer {
-    return Buffer.concat([...this.#chunks, Buffer.from(this.#text)]);
-  }
-
-  #writeString(text: string): void {
-    this.#append('"');
+  function writeString(text: string): void {
+    append('"');
     for (let start = 0; start < text.length;) {
       const splitsPair = (text.codePointAt(start + chunkLength - 1) ?? 0) > 0xffff;
       const end = start + chunkLength + (splitsPair ? 1 : 0);
-      this.#append(JSON.stringify(text.slice(start, end)).slice(1, -1));
+      append(JSON.stringify(text.slice(start, end)).slice(1, -1));
       start = end;
     }
-    this.#append('"');
+    append('"');
   }
 
-  #writeArray(array: readonly unknown[]): void {
-    this.#append("[");
+  function writeArray(array: readonly unknown[]): void {
+    append("[");
     for (let i = 0; i < array.length; i++) {
-      if (i > 0) this.#append(",");
-      this.write(array[i]);
+      if (i > 0) append(",");
+      write(array[i]);
     }
-    this.#append("]");
+    append("]");
   }
 
-  #writeObject(object: Record<string, unknown>): void {
+  function writeObject(object: Record<string, unknown>): void {
     let separator = "";
-    this.#append("{");
+    append("{");
     for (const key of Object.keys(object)) {
-      const value = object[key];
-      if (isOmitted(value)) continue;
-      this.#append(`${separator}${JSON.stringify(key)}:`);
-      this.write(value);
+      const field = object[key];
+      if (isOmitted(field)) continue;
+      append(`${separator}${JSON.stringify(key)}:`);
+      write(field);
       separator = ",";
     }
-    this.#append("}");
+    append("}");
   }
 
-  #append(text: string): void {
-    this.#text += text;
-    if (this.#text.length < chunkLength) return;
-    this.#flushedLength += this.#text.length;
-    if (this.#flushedLength > constants.MAX_STRING_LENGTH) throw new RangeError("the JSON text is too long");
-    this.#chunks.push(Buffer.from(this.#text));
-    this.#text = "";
+  function append(text: string): void {
+    pending += text;
+    if (pending.length < chunkLength) return;
+    flushedLength += pending.length;
+    if (flushedLength > constants.MAX_STRING_LENGTH) throw new RangeError("the JSON text is too long");
+    chunks.push(Buffer.from(pending));
+    pending = "";
   }
 }
 

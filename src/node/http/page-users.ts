@@ -4,6 +4,7 @@
  * on it. It grants nothing: `authenticate` alone says who calls.
  */
 import type { Caller, Repetition } from "../../kernel/contract/kernel-input.ts";
+import { uncachedJsonHeaders, withHeaders } from "./http-answer.ts";
 import type { HttpAnswer, HttpExchange, MessageHeaders } from "./http-exchange.ts";
 import { isLivePath, ticketType } from "./http-live.ts";
 import { userHeader, waitingParameter } from "./http-protocol.ts";
@@ -18,7 +19,7 @@ function tagOf({ id }: Caller): string {
 }
 
 export function withUserTag(answer: HttpAnswer, caller: Caller | undefined): HttpAnswer {
-  return caller === undefined ? answer : { ...answer, headers: [...answer.headers, userHeader, tagOf(caller)] };
+  return caller === undefined ? answer : withHeaders(answer, userHeader, tagOf(caller));
 }
 
 /** What the parameters of `accept` say about a request with a key; undefined if they say nothing. */
@@ -35,7 +36,7 @@ export function asksForUser({ method, url, headers }: HttpExchange, route: Route
   return isLivePath(route) && method === "GET" && headers.accept === ticketType && !url.includes("?");
 }
 
-export function userAnswer(caller: Caller | undefined): HttpAnswer {
-  const headers = ["content-type", "application/json", "cache-control", "no-store"];
-  return withUserTag({ status: 200, headers, body: "null" }, caller);
+/** The answer to a page that asks for a ticket, or only for its user's tag. */
+export function userAnswer(caller: Caller | undefined, ticket: string | null = null): HttpAnswer {
+  return withUserTag({ status: 200, headers: uncachedJsonHeaders, body: JSON.stringify(ticket) }, caller);
 }

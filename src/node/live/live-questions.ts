@@ -24,7 +24,6 @@ import { liveAnswer, outageOf, type LiveAnswer } from "./live-answer.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
 import { LinkedMap } from "../../base/collections/linked-map.ts";
 import { ChurnMap } from "../../base/collections/churn-map.ts";
-import type { BodyMemory } from "../http/http-body.ts";
 
 const slowMs = 20;
 /** For so long after a slow run, new queries for the same message and owner count as slow. */
@@ -109,11 +108,6 @@ export interface QuestionRun {
   tookMs: number;
 }
 
-export interface QuestionsOptions extends LiveEdge {
-  /** The share of live queries in the edge's memory. */
-  readonly memory: BodyMemory;
-}
-
 export class LiveQuestions {
   readonly quick = new TokenBucketQueue(0.2, 50);
   readonly slow = new TokenBucketQueue(0.1, slowMs);
@@ -125,7 +119,7 @@ export class LiveQuestions {
   slowRuns = 0;
   /** The outcomes that wait for `#finish`. */
   readonly #unfinished = { count: 0, length: 0 };
-  readonly #options: QuestionsOptions;
+  readonly #options: LiveEdge;
   readonly #fields: FieldCache;
   readonly #questions = new ChurnMap<string, Question>();
   /** When a message was last slow for an owner, the earliest first. */
@@ -140,7 +134,8 @@ export class LiveQuestions {
   readonly #refreshes = new LinkedMap<UserQuestion, number>();
   readonly #volatileRefreshes = new LinkedMap<UserQuestion, number>();
 
-  constructor(options: QuestionsOptions) {
+  /** `options.memory` is the share of live queries in the edge's memory. */
+  constructor(options: LiveEdge) {
     this.#options = options;
     this.#fields = new FieldCache(options.answerOf, (bytes) => options.memory.hasRoom(bytes));
   }

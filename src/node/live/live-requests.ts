@@ -10,7 +10,7 @@ import type { Identified } from "../http/authenticate.ts";
 import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
 import { lastEventId, orComeAgain, ticketType, type Identify, type LiveEdge } from "../http/http-live.ts";
 import { pathOf, queriedArguments, type Target } from "../http/http-request.ts";
-import { withUserTag } from "../http/page-users.ts";
+import { userAnswer } from "../http/page-users.ts";
 import type { NamedService } from "../http/router.ts";
 import type { ListenRequest } from "./listener.ts";
 import { Listeners } from "./listeners.ts";
@@ -41,11 +41,8 @@ export class LiveRequests {
   /** Handles the request for one live query or its ticket, whose caller is already authenticated. */
   question(exchange: HttpExchange, target: Target, caller: Caller | undefined, identify: Identify | undefined): void {
     const { service, method } = target;
-    const giveTicket = (args: readonly unknown[]): void => {
-      const headers = ["content-type", "application/json", "cache-control", "no-store"];
-      const body = JSON.stringify(this.#tickets.for({ service, method, args: JSON.stringify(args) }));
-      exchange.answer(withUserTag({ status: 200, headers, body }, caller));
-    };
+    const giveTicket = (args: readonly unknown[]): void =>
+      exchange.answer(userAnswer(caller, this.#tickets.for({ service, method, args: JSON.stringify(args) })));
     try {
       this.#requireReady();
       if (exchange.method === "POST") return this.#edge.readList(exchange, maxBodyBytes, giveTicket);

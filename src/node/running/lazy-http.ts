@@ -32,9 +32,10 @@ export interface LazyHttpOptions
 }
 
 export class LazyHttp {
+  /** Undefined as long as nothing has needed HTTP. */
+  loaded: Promise<NodeHttp> | undefined;
   readonly #options: LazyHttpOptions;
   readonly #history: LoadHistory | undefined;
-  #loaded: Promise<NodeHttp> | undefined;
   #dashboard: Dashboard | undefined;
   /** The metrics and dashboard answers of this process alone. In a node with parts, that is the share of one part. */
   #own: Pick<NodeHttpOptions, "metrics" | "ask"> | undefined;
@@ -46,13 +47,9 @@ export class LazyHttp {
   }
 
   load(): Promise<NodeHttp> {
-    return (this.#loaded ??= enterEmptyContext(() => this.#load()));
+    return (this.loaded ??= enterEmptyContext(() => this.#load()));
   }
 
-  /** Undefined as long as nothing has needed HTTP. */
-  get loaded(): Promise<NodeHttp> | undefined {
-    return this.#loaded;
-  }
 
   /** Errors: MK_HELD_BACK if its files are gone. */
   async ownMetrics(): Promise<string> {
@@ -154,7 +151,7 @@ export class LazyHttp {
   async close(graceMs: number): Promise<void> {
     this.#isClosed = true;
     this.#history?.stop();
-    await (await this.#loaded)?.close(graceMs);
+    await (await this.loaded)?.close(graceMs);
     await this.#dashboard?.stop();
   }
 }

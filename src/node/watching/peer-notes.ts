@@ -69,29 +69,23 @@ export function watchAbsentPeers({
   onNote,
   later = (action, afterMs) => setTimeout(action, afterMs).unref(),
 }: AbsentPeersOptions): void {
+  const warn = (peer: string, message: string, remedy: string): void =>
+    onNote({ level: "warn", message, fields: { peer, remedy } });
   if (listen === undefined) {
-    for (const peer of peers) {
-      onNote({
-        level: "warn",
-        message: `this node and ${peer} cannot connect: ${peer} has no address here, and this node does not listen`,
-        fields: {
-          peer,
-          remedy: `Give --peer ${peer}=HOST:PORT, or --listen HOST:PORT and this node's address to ${peer}.`,
-        },
-      });
-    }
+    for (const peer of peers)
+      warn(
+        peer,
+        `this node and ${peer} cannot connect: ${peer} has no address here, and this node does not listen`,
+        `Give --peer ${peer}=HOST:PORT, or --listen HOST:PORT and this node's address to ${peer}.`,
+      );
     return;
   }
   later(() => {
-    for (const peer of peers.filter(isAway)) {
-      onNote({
-        level: "warn",
-        message: `${peer} has not connected for ${warnAfterMs / 1000} s: it has no address here${seeks ? " or in the database" : ""}, so it has to connect to ${listen}`,
-        fields: {
-          peer,
-          remedy: `Check that ${peer} runs with ${seeks ? "the same --log and --peer NAME" : "--peer NAME=HOST:PORT"} of this node, or give its address here: --peer ${peer}=HOST:PORT.`,
-        },
-      });
-    }
+    for (const peer of peers.filter(isAway))
+      warn(
+        peer,
+        `${peer} has not connected for ${warnAfterMs / 1000} s: it has no address here${seeks ? " or in the database" : ""}, so it has to connect to ${listen}`,
+        `Check that ${peer} runs with ${seeks ? "the same --log and --peer NAME" : "--peer NAME=HOST:PORT"} of this node, or give its address here: --peer ${peer}=HOST:PORT.`,
+      );
   }, warnAfterMs);
 }
