@@ -5,18 +5,13 @@
 import { statSync } from "node:fs";
 import type { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
-import { type Disk, pathIn, readWholeFile } from "../log/disk/disk.ts";
+import { pathIn, readWholeFile } from "../log/disk/disk.ts";
 import { answersName, listLogFiles } from "../log/disk/file-names.ts";
 import { contentOfPiece } from "../log/format/piece-file.ts";
 import { answersObjectName } from "./archive-names.ts";
-import { type ObjectStore, problemOf, putChecked } from "./object-store.ts";
+import { problemOf, putChecked } from "./object-store.ts";
 import type { FileListing } from "./restore-needs.ts";
-
-export interface AnswerUploadPorts {
-  readonly directory: string;
-  readonly disk: Disk;
-  readonly store: ObjectStore;
-}
+import type { UploadPorts } from "./sorted-uploads.ts";
 
 interface StoredAnswers {
   /** The file's inode, size and modification time at its upload. Undefined if an earlier process has uploaded it. */
@@ -29,12 +24,12 @@ const storedAtOnce = 8;
 const writingMs = 200;
 
 export class AnswerUploads {
-  readonly #ports: AnswerUploadPorts;
+  readonly #ports: UploadPorts;
   readonly #folder: string;
   readonly #salt: number;
   readonly #stored = new Map<number, StoredAnswers>();
 
-  constructor(ports: AnswerUploadPorts, { folder, answers }: FileListing, salt: number) {
+  constructor(ports: UploadPorts, { folder, answers }: FileListing, salt: number) {
     this.#ports = ports;
     this.#folder = folder;
     this.#salt = salt;

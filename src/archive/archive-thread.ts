@@ -12,18 +12,13 @@ import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { openStore } from "./archive-location.ts";
 import { linesIn } from "./archive-names.ts";
-import { ArchiveWriter } from "./archive-writer.ts";
+import { ArchiveWriter, type ArchiveWriterPorts } from "./archive-writer.ts";
 import type { KnownPart } from "./line-owners.ts";
 
-export interface ThreadData {
-  /** The value of `--archive`. The other fields are explained in `ArchiveWriterPorts` and `LinePorts`. */
+export interface ThreadData
+  extends Pick<ArchiveWriterPorts, "keepMs" | "name" | "incarnation" | "grownAfterTurn" | "directory" | "also"> {
+  /** The value of `--archive`. */
   readonly location: string;
-  readonly keepMs: number | undefined;
-  readonly name: string;
-  readonly incarnation: string;
-  readonly grownAfterTurn: number | undefined;
-  readonly directory: string;
-  readonly also: readonly string[];
   readonly current: CurrentFacts;
   /** What an earlier thread has reported last. It holds until the archive has worked. */
   readonly trouble: string | null;

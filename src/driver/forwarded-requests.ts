@@ -168,7 +168,6 @@ export class ForwardedRequests {
     }));
   }
 
-
   /** Like `size`, without the commands of operators. */
   get requestCount(): number {
     let count = 0;
@@ -199,7 +198,6 @@ export class ForwardedRequests {
     const index = indexOfPart(this.#part, peer);
     return index !== undefined && this.contactWith(index).state !== "silent";
   }
-
 
   /** Returns the secret with which the part signs tickets, or an empty string if it is not known. */
   ticketSecretOf(index: number): string {
@@ -412,7 +410,7 @@ export class ForwardedRequests {
   /** Decides what becomes of the requests and answers that were under way on a connection that has closed. */
   #recoverFromLoss(line: Line): void {
     const { link, phase } = line;
-    link.contact.lost(phase === "ready" ? "away" : "left");
+    link.contact.state = phase === "ready" ? "away" : "left";
     if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
     else link.answers = link.answers.concat(line.answers);
     for (const [number, waiting] of link.waiting) {
@@ -486,7 +484,7 @@ export class ForwardedRequests {
         return link.watches.heardUnwatch(number);
       case forwardedKinds.leaving:
         line.phase = "leaving";
-        link.contact.lost("left");
+        link.contact.state = "left";
         link.awaySinceMs = this.#ports.scheduler.nowMs();
         for (const waiting of link.waiting.values()) if (waiting.sequence > number) waiting.sequence = unsent;
         this.#sendControl(line, forwardedKinds.leavingConfirmed);
@@ -607,8 +605,7 @@ export class ForwardedRequests {
    */
   left(): void {
     const { executed } = this.#ports.kernel.view;
-    if (this.isLeaving)
-      for (const line of this.#lines.values()) this.#sendControl(line, forwardedKinds.left, executed);
+    if (this.isLeaving) for (const line of this.#lines.values()) this.#sendControl(line, forwardedKinds.left, executed);
     this.flush();
   }
 

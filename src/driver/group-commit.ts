@@ -60,15 +60,9 @@ export class GroupCommit {
     if (this.#markTimer !== undefined) return;
     this.#markTimer = this.#ports.scheduler.after(markAfterIdleMs, () => {
       this.#markTimer = undefined;
-      this.#ports.orFail(() => this.#mark());
+      const { log } = this.#ports.node();
+      if (log !== null) this.#ports.orFail(() => (log.idle ? log.markDurable() : this.markWhenIdle()));
     });
-  }
-
-  #mark(): void {
-    const { log } = this.#ports.node();
-    if (log === null) return;
-    if (log.idle) log.markDurable();
-    else this.markWhenIdle();
   }
 
   stop(): void {

@@ -117,8 +117,7 @@ export class KernelFollower {
     const kernel = this.#kernel;
     assert(kernel.view.executed === found.lastTurn, "the log ends with the last turn that was read");
     const effects = this.loader.finish(time, { isHandOver: true });
-    found.requireSorted(kernel.view.state.sorted?.files);
-    found.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
+    found.requireFiles(kernel);
     return effects;
   }
 }

@@ -61,10 +61,9 @@ export class NamePurge {
     if (search === undefined) return done();
     const slice = (): void => {
       let goesOn = false;
-      if (!hasFailed())
-        orFail(() => {
-          goesOn = search.slice();
-        });
+      orFail(() => {
+        goesOn = search.slice();
+      });
       if (goesOn) return scheduler.pause(pauseMs, slice);
       this.#dueMs = scheduler.nowMs() + intervalMs;
       done();

@@ -3,7 +3,6 @@
  * the data, and only then writes (K1, K8). Production and the simulator use the same code. Locks nothing and opens no
  * address: node.ts does that.
  */
-import type { SortedFileId } from "../base/sorted-files.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
@@ -15,23 +14,13 @@ import { examineTurnLog, type ExaminedLog, type OpenLogOptions } from "../log/re
 import { requireSortedFiles } from "../log/sorted/whole-file.ts";
 import { alwaysAsynchronous } from "../log/writing/sync-policy.ts";
 
-export interface FoundLog {
-  /** There are no durable data yet: the node still has to be born. */
-  readonly empty: boolean;
+export interface FoundLog extends Pick<ExaminedLog, "empty" | "lastTurn" | "bytes" | "begin"> {
   readonly directory: DataDirectory;
-  readonly lastTurn: number;
-  /** About how much `load` reads. */
-  readonly bytes: number;
-  /** Checks that these sorted files exist. Errors: MK_LOG_DAMAGED when one is missing. */
-  requireSorted(files: readonly SortedFileId[] | undefined): void;
   load(loader: KernelLoader): void;
-  /**
-   * Checks that the files exist in which the state keeps long answers for idempotency keys. Errors: MK_LOG_DAMAGED when
-   * one is missing.
-   */
-  requireAnswers(numbers: Iterable<number>): void;
-  /** Runs the half of recovery that writes to the disk. Call it once. */
-  readonly begin: ExaminedLog["begin"];
+  /** Checks that the files exist in which the state keeps long answers for idempotency keys. Errors: MK_LOG_DAMAGED. */
+  requireAnswers(kernel: Kernel): void;
+  /** Checks the state's sorted files too. */
+  requireFiles(kernel: Kernel): void;
 }
 
 /** Opens the directory, making its manifest if it has none, and reads the log without changing it. */
@@ -42,21 +31,23 @@ export function findLog(
 ): FoundLog {
   const directory = openDataDirectory(disk, where);
   const { salt, born } = directory.manifest;
-  const { snapshot, records, bytes, empty, lastTurn, begin } = examineTurnLog(disk, {
+  const { snapshot, records, ...examined } = examineTurnLog(disk, {
     ...options,
     ...(disk.isInOrder && { syncPolicy: alwaysAsynchronous }),
     directory: where.path,
     salt,
     born,
   });
+  const requireAnswers = ({ view }: Kernel): void =>
+    requireAnswerFiles(disk, where.path, view.state.answers?.files.keys() ?? []);
   return {
-    empty,
-    lastTurn,
-    bytes,
+    ...examined,
     directory,
-    requireSorted: (files) => requireSortedFiles(disk, where.path, files ?? []),
-    begin,
-    requireAnswers: (numbers) => requireAnswerFiles(disk, where.path, numbers),
+    requireAnswers,
+    requireFiles(kernel) {
+      requireSortedFiles(disk, where.path, kernel.view.state.sorted?.files ?? []);
+      requireAnswers(kernel);
+    },
     load(loader) {
       for (const chunk of snapshot?.chunks() ?? []) loader.snapshotChunk(chunk);
       for (const entry of records) loader.records(entry.bytes);
@@ -73,7 +64,6 @@ export function recover(kernel: Kernel, found: FoundLog | undefined, time: TimeO
   const loader = new KernelLoader(kernel);
   found.load(loader);
   const effects = loader.finish(time);
-  found.requireSorted(kernel.view.state.sorted?.files);
-  found.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
+  found.requireFiles(kernel);
   return effects;
 }

@@ -82,7 +82,7 @@ export class StoppedNode {
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();
-    log.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
+    log.requireAnswers(kernel);
     const stopped = new StoppedKernel(kernel, loader);
     this.#kernel = stopped;
     this.#view = kernel.view;

@@ -53,7 +53,7 @@ class Scene {
   /** "paused": nothing arrives because this part does not read the connection. */
   async pass(seconds: number, part2: "answers" | "silent" | "deaf" | "paused" | "away"): Promise<void> {
     const [first, , last] = this.contacts;
-    if (part2 === "away") last!.lost("away");
+    if (part2 === "away") last!.state = "away";
     for (let ms = 0; ms < seconds * 1000; ms += checkEveryMs) {
       this.#nowMs += checkEveryMs;
       first!.heardHeartbeat(0);

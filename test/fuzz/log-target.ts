@@ -62,7 +62,7 @@ export class LogTarget implements FuzzTarget {
       pieceHeader(
         this.#disk,
         smallSegments.salt,
-        { sequence: 1, index: 0, kind: pieceKinds.block, payloadBytes: content.length },
+        { sequence: 1, index: 0, kind: pieceKinds.block },
         content,
       ),
       content,

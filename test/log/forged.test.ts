@@ -52,7 +52,7 @@ test("F06: pieces of a snapshot that are whole and out of place are refused", ()
   const disk = new TestDisk();
   disk.makeDirectory(directory);
   const piece = (index: number, kind: number, payload: Uint8Array, sequence = 1): Uint8Array =>
-    joined([pieceHeader(disk, salt, { sequence, index, kind, payloadBytes: payload.length }, payload), payload]);
+    joined([pieceHeader(disk, salt, { sequence, index, kind }, payload), payload]);
   const begin = piece(0, pieceKinds.begin, encodeBegin({ atTurn: 2, group: 1, skip: 0 }));
   const chunk = (index: number): Uint8Array => piece(index, pieceKinds.chunk, Uint8Array.of(0, 0, 0, index));
   const end = (index: number, chunks: number, totalBytes = chunks * 4): Uint8Array =>

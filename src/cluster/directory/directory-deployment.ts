@@ -54,7 +54,6 @@ export class DirectoryDeployment {
     if (noted?.isMixed === true) this.#expectMixed(noted.version);
   }
 
-
   /** Resolves when every part has its owner among the new processes. */
   async run(): Promise<void> {
     const { directory, processes } = this.#options;

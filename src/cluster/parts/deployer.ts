@@ -33,8 +33,7 @@ export class Deployer {
 
   /** The stages of this parent's new processes. */
   get stages(): Map<number, DeploymentStage> {
-    const entries = this.#processes.slots.map(({ index, stage }) => [index, stage] as const);
-    return new Map(entries.filter((entry): entry is [number, DeploymentStage] => entry[1] !== undefined));
+    return new Map(this.#processes.slots.flatMap(({ index, stage }) => (stage === undefined ? [] : [[index, stage]])));
   }
 
   /** Call this after each change. `beforeCommit` is called with each part that is about to change. */

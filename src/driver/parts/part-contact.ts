@@ -51,11 +51,6 @@ export class PartContact {
     this.heardHeartbeat(0);
   }
 
-  /** Called when the other part stops accepting requests. */
-  lost(state: "left" | "away"): void {
-    this.state = state;
-  }
-
   /** `silentChecks`: for how many checks the sender has heard nothing from this part. */
   heardHeartbeat(silentChecks: number): void {
     this.isHeard = true;

@@ -30,12 +30,7 @@ export function createPieceFile(
 }
 
 export function blockHeader(disk: Disk, salt: number, number: number, content: Uint8Array): Uint8Array {
-  return pieceHeader(
-    disk,
-    salt,
-    { sequence: number, index: 0, kind: pieceKinds.block, payloadBytes: content.length },
-    content,
-  );
+  return pieceHeader(disk, salt, { sequence: number, index: 0, kind: pieceKinds.block }, content);
 }
 
 /** Writes the content into a file, as its only piece. */

@@ -35,7 +35,6 @@ export interface PieceHeader {
   readonly sequence: number;
   readonly index: number;
   readonly kind: number;
-  readonly payloadBytes: number;
 }
 
 /** The header of a piece. Its checksum covers the rest of the header and then the payload. */
@@ -45,7 +44,7 @@ export function pieceHeader(disk: Disk, salt: number, header: PieceHeader, paylo
   putU32(bytes, 8, header.sequence);
   putU32(bytes, 12, header.index);
   putU32(bytes, 16, header.kind);
-  putU32(bytes, 20, header.payloadBytes);
+  putU32(bytes, 20, payload.length);
   putU32(bytes, 4, pieceCrc(disk, salt, bytes, payload));
   return bytes;
 }

@@ -46,7 +46,7 @@ export function writeSnapshotFile(disk: Disk, path: string, salt: number, snapsh
   const { sequence, position, blocks, end } = snapshot;
   let index = 0;
   const piece = (kind: PieceKind, payload: Uint8Array): Uint8Array[] => [
-    pieceHeader(disk, salt, { sequence, index: index++, kind, payloadBytes: payload.length }, payload),
+    pieceHeader(disk, salt, { sequence, index: index++, kind }, payload),
     payload,
   ];
   function* pieces(): Iterable<Uint8Array> {

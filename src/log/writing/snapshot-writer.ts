@@ -163,8 +163,7 @@ export class SnapshotWriter {
 
   #piece(kind: PieceKind, payload: Uint8Array): void {
     const { salt, sequence } = this.#options;
-    const about = { sequence, index: this.#pieces, kind, payloadBytes: payload.length };
-    const header = pieceHeader(this.#disk, salt, about, payload);
+    const header = pieceHeader(this.#disk, salt, { sequence, index: this.#pieces, kind }, payload);
     this.#disk.write(this.#file!, this.#position, header, 0, pieceHeaderBytes);
     this.#disk.write(this.#file!, this.#position + pieceHeaderBytes, payload, 0, payload.length);
     this.#position += pieceHeaderBytes + payload.length;

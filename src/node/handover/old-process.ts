@@ -348,24 +348,10 @@ export class HandOver {
     clearTimeout(this.#timeoutTimer);
     this.#phase = "begun";
     for (const [number, request] of driver.forwarding?.takeSendable() ?? []) this.#handRequest(number, request);
-    if (waitsForProgram) this.#work = this.#watchProgram();
+    if (waitsForProgram) this.#work = new ProgramWork(this.#node, this.#channel);
     const finished = Promise.withResolvers<void>();
     this.#node.moved(this.#forward, finished.promise);
     await this.#give(begun).finally(finished.resolve);
-  }
-
-  #watchProgram(): ProgramWork {
-    const { driver, server, storage, options } = this.#node;
-    // A process that goes on after its node has other jobs, which open resources too.
-    const usual = options.exitsWhenTakenOver ? server?.usualResources : undefined;
-    return new ProgramWork({
-      // The connections for a log in a database cannot be told from those of the program.
-      usualResources: usual && storage.log ? { ...usual, sockets: Infinity } : usual,
-      hasOpenCalls: () => driver.unanswered > 0,
-      hasPredecessor: () => storage.old?.line?.channel.isOpen === true,
-      canCall: () => this.#channel.isOpen,
-      onNote: options.onNote,
-    });
   }
 
   async #give(begun: Begun): Promise<void> {
@@ -422,7 +408,7 @@ export class HandOver {
     if (work !== undefined) {
       // A hook that closes the server would also close the connections that are about to move.
       await waitUntil(() => server?.hasWaitingConnections !== true, idleMoveTimeoutMs);
-      void work.runHook(() => this.#node.callOnMoved());
+      void work.runHook();
       await given;
       unfinished = await work.finish(leftMs());
       // A program may call from a timer for ever. An error now could end its process before the last answers have come.

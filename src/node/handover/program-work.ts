@@ -4,7 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../base/error.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { RunningNode } from "../running/running-node.ts";
 import { waitUntil } from "../process/node-time.ts";
 import { type OpenResources, resourcesAddedSince } from "../process/open-resources.ts";
 import { afterMoveRemedy, type CutOff } from "../process/cut-off.ts";
@@ -13,35 +13,32 @@ import { afterMoveRemedy, type CutOff } from "../process/cut-off.ts";
 export const quietPeriod: { ms: number } = { ms: 3_000 };
 const pollMs = 20;
 
-export interface ProgramWorkPorts {
-  /** What the program had open when it began to serve. Undefined if resources say nothing about its work. */
-  readonly usualResources: OpenResources | undefined;
-  /** Whether a call waits for its answer. */
-  hasOpenCalls(): boolean;
-  /** Whether an even older process may still pass a call on. */
-  hasPredecessor(): boolean;
-  /** Whether the new process still takes calls. */
-  canCall(): boolean;
-  onNote(note: Note): void;
-}
-
 export class ProgramWork {
-  readonly #ports: ProgramWorkPorts;
+  readonly #node: RunningNode;
+  /** The new process takes calls as long as this is open. */
+  readonly #channel: { readonly isOpen: boolean };
+  /** What the program had open when it began to serve. Undefined if resources say nothing about its work. */
+  readonly #usualResources: OpenResources | undefined;
   #isInHook = false;
   #calls = 0;
   #calledAtMs = -Infinity;
 
-  constructor(ports: ProgramWorkPorts) {
-    this.#ports = ports;
+  constructor(node: RunningNode, channel: { readonly isOpen: boolean }) {
+    this.#node = node;
+    this.#channel = channel;
+    // A process that goes on after its node has other jobs, which open resources too.
+    const usual = node.options.exitsWhenTakenOver ? node.server?.usualResources : undefined;
+    // The connections for a log in a database cannot be told from those of the program.
+    this.#usualResources = usual && node.storage.log ? { ...usual, sockets: Infinity } : usual;
   }
 
   /** An error of the hook is only noted, because the open requests must still finish. */
-  async runHook(onMoved: () => unknown): Promise<void> {
+  async runHook(): Promise<void> {
     this.#isInHook = true;
     try {
-      await onMoved();
+      await this.#node.callOnMoved();
     } catch (error) {
-      this.#ports.onNote({ level: "error", message: `\`onMoved\` has failed: ${messageOf(error)}` });
+      this.#node.options.onNote({ level: "error", message: `\`onMoved\` has failed: ${messageOf(error)}` });
     }
     this.#isInHook = false;
   }
@@ -53,18 +50,17 @@ export class ProgramWork {
 
   /** Call it when the last connection is gone. Resolves with the work that is left, at the latest after `timeoutMs`. */
   async finish(timeoutMs: number): Promise<CutOff> {
-    const { canCall, onNote } = this.#ports;
     let busyAtMs = performance.now();
     const isQuietSince = (atMs: number): boolean => performance.now() - atMs >= quietPeriod.ms;
     const isDone = (): boolean => {
       if (this.#isInHook) return false;
-      if (!canCall()) return true;
+      if (!this.#channel.isOpen) return true;
       if (this.#hasCallers() || Object.values(this.#unfinished()).some(Boolean)) busyAtMs = performance.now();
       return isQuietSince(Math.max(busyAtMs, this.#calledAtMs));
     };
     await waitUntil(isDone, timeoutMs, pollMs);
-    if (canCall() && !isQuietSince(this.#calledAtMs))
-      onNote({
+    if (this.#channel.isOpen && !isQuietSince(this.#calledAtMs))
+      this.#node.options.onNote({
         level: "warn",
         message: `the program is still calling the node at the end of the grace period: its calls are cut off after number ${this.#calls}`,
         fields: { remedy: afterMoveRemedy },
@@ -72,12 +68,13 @@ export class ProgramWork {
     return this.#unfinished();
   }
 
+  /** Whether a call waits for its answer, or an even older process may still pass one on. */
   #hasCallers(): boolean {
-    return this.#ports.hasOpenCalls() || this.#ports.hasPredecessor();
+    return this.#node.driver.unanswered > 0 || this.#node.storage.old?.line?.channel.isOpen === true;
   }
 
   #unfinished(): CutOff {
-    const { usualResources } = this.#ports;
+    const usualResources = this.#usualResources;
     // A call that waits has a timer of the node (process/keep-alive.ts).
     const resources = usualResources === undefined || this.#hasCallers() ? {} : resourcesAddedSince(usualResources);
     return { ...resources, hooks: Number(this.#isInHook) };

@@ -56,13 +56,9 @@ export class AdminPages {
     this.#routes = options.activeRoute && new RouteNames(options.activeRoute);
   }
 
-  has(path: string): boolean {
-    return probePaths.includes(path);
-  }
-
-  /** Whether `handle` answers the URL with one of the pages of `has`. */
+  /** Whether `handle` answers the URL with one of the `probePaths`. */
   isProbe(url: string): boolean {
-    return this.has(lastSegment(pathOf(url)));
+    return probePaths.includes(lastSegment(pathOf(url)));
   }
 
   /**
@@ -82,7 +78,7 @@ export class AdminPages {
     exchange.answer(isDashboard ? this.answer("/", exchange) : nothingAt(pathOf(exchange.url)));
   }
 
-  /** Handles a request for one of the pages of `has` on the port of the services. */
+  /** Handles a request for one of the `probePaths` on the port of the services. */
   besideServices(exchange: HttpExchange): void {
     this.handle(exchange, "closed", this.#options.metricsAccess);
   }
@@ -101,11 +97,11 @@ export class AdminPages {
     else if (page === "/ask" && exchange.method === "POST")
       this.#ask(exchange, access, page, (answer) => exchange.answer(answer));
     else if (page === "/ask") exchange.answer(wrongMethod(exchange, "POST"));
-    else exchange.answer(page === "/" || this.has(page) ? this.answer(page, exchange) : nothingAt(path));
+    else exchange.answer(page === "/" || probePaths.includes(page) ? this.answer(page, exchange) : nothingAt(path));
   }
 
   #isPage(page: string): boolean {
-    return page === "/" || page === "/ask" || page === "/find" || this.has(page);
+    return page === "/" || page === "/ask" || page === "/find" || probePaths.includes(page);
   }
 
   answer(page: string, { method, url }: Pick<HttpExchange, "method" | "url">): HttpAnswer {

@@ -23,7 +23,7 @@ import { AppDefinition } from "../../service/app.ts";
 import type { HttpOptions } from "../../service/http-options.ts";
 import { effectsHeader, effectsIn } from "../effects/effect-context.ts";
 import { labelOf } from "../watching/service-labels.ts";
-import { errorAnswer, lostInJson, outcomeAnswer, refusalAnswer } from "./http-answer.ts";
+import { errorAnswer, lostInJson, outcomeAnswer, refusalAnswer, withHeaders } from "./http-answer.ts";
 import { nothingAt, probePaths, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import type { HideBug } from "./hidden-bugs.ts";
@@ -186,7 +186,8 @@ export class HttpEdge implements HttpHandler {
     const { admin, document } = this.#options;
     const path = pathOf(exchange.url);
     const target = this.#router.find(path, exchange.url);
-    if (target === undefined && mount === undefined && admin?.has(path) === true) return admin.besideServices(exchange);
+    if (target === undefined && mount === undefined && admin !== undefined && probePaths.includes(path))
+      return admin.besideServices(exchange);
     if (document !== undefined && isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) {
       this.#routeNames?.name(exchange, documentPath);
       const answering = documentAnswer(exchange, this.#http, document, this.#noteAuthenticate);
@@ -346,7 +347,7 @@ export class HttpEdge implements HttpHandler {
   // ---- messages
 
   isProbe(url: string): boolean {
-    return this.#options.admin?.has(pathOf(url)) === true;
+    return this.#options.admin !== undefined && probePaths.includes(pathOf(url));
   }
 
   #templateOf(route: Route): string {

@@ -122,10 +122,7 @@ export function bodyFormat(headers: MessageHeaders): BodyFormat {
     });
   if (type === "application/json") return "json";
   if (type === valueMediaType) return "value";
-  const [name = "", ...parameters] = (type ?? "")
-    .toLowerCase()
-    .trim()
-    .split(/\s*;\s*/);
+  const [name = "", ...parameters] = type?.split(";").map((piece) => piece.trim().toLowerCase()) ?? [];
   const named = parameters.find((parameter) => parameter.startsWith("charset="));
   const charset = named?.slice("charset=".length).replaceAll('"', "") ?? "utf-8";
   if (name === "application/json" && (charset === "utf-8" || charset === "utf8")) return "json";

@@ -4,7 +4,7 @@
  * a part.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { AdminPages } from "../http/http-admin.ts";
+import { AdminPages, probePaths } from "../http/http-admin.ts";
 import { refusalAnswer } from "../http/http-answer.ts";
 import { BodyMemory } from "../http/http-body.ts";
 import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
@@ -33,7 +33,7 @@ export async function refusingServer(
     metrics: () => ({ contentType: "text/plain; version=0.0.4", body: "" }),
     ask: () => Promise.reject(refusal()),
   });
-  const isProbe = (url: string): boolean => probes.has(pathOf(url));
+  const isProbe = (url: string): boolean => probePaths.includes(pathOf(url));
   const answerTo = (exchange: HttpExchange, port: HttpPort): HttpAnswer => {
     const { url, headers } = exchange;
     const isDashboard = port === "operators" && pathOf(url) === "/";
