@@ -19,7 +19,6 @@ export class Callers<Caller> {
     this.#first = first;
   }
 
-
   /** Returns the number of the request. */
   add(caller: Caller): number {
     const at = this.#count++;

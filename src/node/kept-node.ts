@@ -255,7 +255,6 @@ export class KeptNode<S> {
       for (const { driver } of this.#earlier.splice(0)) driver.stop();
     },
   };
-
 }
 
 /** The fields of a node that stay the same until it starts again. */

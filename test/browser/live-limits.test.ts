@@ -59,6 +59,7 @@ async function smallEdge(t: TestContext, limits: Partial<HttpLimits>) {
       executed: () => node.turn,
       watch() {},
     },
+    loadLive: () => import("#maceken/node/live/live-requests.js"),
   });
   const server = await startHttpServer(edge, { host: "127.0.0.1", port: 0, limits: edge.limits, memory: edge.memory });
   t.after(() => (edge.endListeners(), server.close(0)));

@@ -59,12 +59,7 @@ export class LogTarget implements FuzzTarget {
     ({ records: this.#records, channels: this.#channels } = recordedRun());
     const content = Uint8Array.from({ length: 60 }, (_, i) => i);
     this.#block = joined(
-      pieceHeader(
-        this.#disk,
-        smallSegments.salt,
-        { sequence: 1, index: 0, kind: pieceKinds.block },
-        content,
-      ),
+      pieceHeader(this.#disk, smallSegments.salt, { sequence: 1, index: 0, kind: pieceKinds.block }, content),
       content,
     );
     this.#manifest = encodeManifest(this.#disk, {

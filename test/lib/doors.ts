@@ -534,6 +534,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "document",
     "effect-commands",
     "effect-try",
+    "effect-grace",
     "engine-heap",
     "find-client",
     "handle-channel",

@@ -33,8 +33,6 @@ export class Supervisor<Process, End = ChildEnd> {
     this.#backoffMs = policy.minBackoffMs;
   }
 
-
-
   /** Starts a process after the delay, unless one is running. The delay replaces any earlier one. */
   start(delayMs = 0): void {
     this.isWanted = true;

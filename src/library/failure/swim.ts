@@ -20,7 +20,6 @@ import {
 } from "maceken";
 import type { FailureDetector, FailureUser } from "./failure-detector.ts";
 import { Silence } from "./silence.ts";
-import { nodeOf } from "../overlay/node-of.ts";
 
 /**
  * Whom a `Swim` knows, and when it gives a node up.
@@ -315,7 +314,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     this.#silence.heard(from);
     const better: Member[] = [];
     for (const each of news) {
-      const member = this.#member(nodeOf(each.node));
+      const member = this.#member(nameOf(each.node));
       if (outweighs(member, each)) better.push(member);
       if (!outweighs(each, member)) continue;
       // No other node knows this one better than it does itself.
@@ -339,7 +338,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     member.incarnation = incarnation;
     if (standing === "suspected") this.#news.delete(member);
     else this.#news.set(member, Math.ceil(spread * Math.log(this.#members.size)));
-    if (member !== this.#own) this.#tell(nodeOf(member.node), isNew, wasGone, standing === "gone");
+    if (member !== this.#own) this.#tell(nameOf(member.node), isNew, wasGone, standing === "gone");
   }
 
   #tell(node: string, isNew: boolean, wasGone: boolean, isGone: boolean) {
@@ -350,6 +349,10 @@ export class Swim extends Service implements FailureDetector, SwimApi {
       else if (isNew) user.onJoined?.(node);
     }
   }
+}
+
+function nameOf({ address }: Ref<SwimApi>): string {
+  return address.slice(0, address.indexOf("/"));
 }
 
 function toNews({ node, standing, incarnation }: Member): MemberNews {

@@ -15,7 +15,6 @@ export class CallNumbers {
     this.#id = id;
   }
 
-
   get unacknowledged(): number {
     return this.last - this.#acknowledged;
   }

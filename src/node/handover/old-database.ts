@@ -6,14 +6,13 @@
 import type { Socket } from "node:net";
 import { nameOfProcess } from "../../database/claim.ts";
 import { connectDirectly, canConnect } from "./direct-connection.ts";
-import { HandOver, type NewProcess, reserve } from "./old-process.ts";
+import { HandOver, type NewProcess, type OldNode, reserve } from "./old-process.ts";
 import { isLoopback } from "../../base/loopback.ts";
 import { showHostPort } from "../../transport/addresses.ts";
 import { LineChannel } from "./line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
-import type { RunningNode } from "../running/running-node.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 /**
@@ -33,7 +32,7 @@ const maxUnreachable = 16;
  * cannot be reached, this one stops only when it is asked a second time, which shows that the other process is still
  * alive.
  */
-export async function handOverElsewhere(node: RunningNode, by: string, at: unknown): Promise<void> {
+export async function handOverElsewhere(node: OldNode, by: string, at: unknown): Promise<void> {
   const socket = await connectDirectly(node.directory, by, at);
   if (socket === undefined && !notReached.has(by)) {
     if (notReached.size === maxUnreachable) notReached.clear();
@@ -56,10 +55,10 @@ const unspecified: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
 class NewProcessElsewhere implements NewProcess {
   readonly channel: LineChannel<FromOld, FromNew>;
-  readonly #node: RunningNode;
+  readonly #node: OldNode;
   readonly #host: string;
 
-  constructor(node: RunningNode, socket: Socket, onMessage: (message: FromNew) => void) {
+  constructor(node: OldNode, socket: Socket, onMessage: (message: FromNew) => void) {
     this.#node = node;
     // The socket has no address if the other process has already gone.
     this.#host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");

@@ -20,12 +20,17 @@ import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
 import { type Begun, type FromNew, type FromOld, requestMessage, type Submit } from "./conversation.ts";
 import type { OutsideRequest } from "../../driver/parts/forwarded-frames.ts";
-import { endedAfterFirstTurn, failedAfterTakeOver } from "./new-process.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { Driver } from "../../driver/driver.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { EffectGrace } from "../effects/effect-grace.ts";
+import type { OwnedLog } from "../../database/owned-log.ts";
+import type { ProgramServer } from "../server/program-server.ts";
+import { endedAfterFirstTurn, failedAfterTakeOver, type Predecessor } from "./new-process.ts";
 import { ProgramWork } from "./program-work.ts";
 import { wouldUpgradeAgain } from "./way-back.ts";
 import { type CutOff, noteCutOff } from "../process/cut-off.ts";
 import { waitUntil } from "../process/node-time.ts";
-import type { RunningNode } from "../running/running-node.ts";
 
 const maxHandOversPerMinute = 10;
 const minuteMs = 60_000;
@@ -57,7 +62,37 @@ const pollMs = 1_000;
 /** How long effects stay closed beyond their grace, for the other parts to settle and for the new process to say "end". */
 const settledTimeoutMs = 15_000;
 
-const underWay = new WeakSet<RunningNode>();
+const underWay = new WeakSet<OldNode>();
+
+/** The node in the old process. running/running-node.ts says what each step does. */
+export interface OldNode {
+  readonly kernel: Kernel;
+  readonly driver: Driver;
+  readonly effectGrace: EffectGrace;
+  readonly http: { readonly loaded: Promise<NodeHttp> | undefined };
+  readonly options: {
+    readonly takeOverGraceMs: number;
+    readonly exitsWhenTakenOver: boolean;
+    onNote(note: Note): void;
+  };
+  readonly directory: string;
+  readonly storage: { readonly log: OwnedLog | undefined; readonly old?: Predecessor | undefined };
+  readonly server: ProgramServer | undefined;
+  readonly takenOver: number[];
+  readonly waitsForProgram: boolean;
+  readonly isStopWaiting: boolean;
+  readonly isStopAsked: boolean;
+  readonly isSupervised: boolean;
+  postpone(until: Promise<void> | undefined): void;
+  letGo(): Promise<void>;
+  takeBack(): Promise<void>;
+  restart(storedVersion: number): Promise<void>;
+  moved(forward: Submit, finished: Promise<void>): void;
+  callOnMoved(): unknown;
+  leave(): Promise<void>;
+  failed(error: unknown): void;
+  giveWay(why: string): Promise<void>;
+}
 
 /** The new process, as the old one reaches it. */
 export interface NewProcess {
@@ -79,7 +114,7 @@ export interface NewProcess {
 }
 
 /** Reserves the node for one handover, until its channel closes. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
-export function reserve(node: RunningNode): void {
+export function reserve(node: OldNode): void {
   const { length } = recentOf(node);
   if (length >= maxHandOversPerMinute)
     throw new MaceKenError(
@@ -90,13 +125,13 @@ export function reserve(node: RunningNode): void {
   underWay.add(node);
 }
 
-function recentOf(node: RunningNode): readonly number[] {
+function recentOf(node: OldNode): readonly number[] {
   return node.takenOver.filter((at) => wallMs() - at < minuteMs);
 }
 
 /** Call `reserve` first. `connect` gets the handler for the messages of the new process. */
 export class HandOver {
-  readonly #node: RunningNode;
+  readonly #node: OldNode;
   readonly #other: NewProcess;
   readonly #channel: NewProcess["channel"];
   #phase: "serving" | "ending" | "ended" | "returning" | "begun" = "serving";
@@ -113,7 +148,7 @@ export class HandOver {
   /** The calls that were refused because the new process had ended. */
   #refusedCalls = 0;
 
-  constructor(node: RunningNode, connect: (onMessage: (message: FromNew) => void) => NewProcess) {
+  constructor(node: OldNode, connect: (onMessage: (message: FromNew) => void) => NewProcess) {
     this.#node = node;
     const failed = (error: unknown): void => node.driver.fail(error);
     this.#other = connect((message) => void this.#onMessage(message).catch(failed));

@@ -4,7 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../base/error.ts";
-import type { RunningNode } from "../running/running-node.ts";
+import type { OldNode } from "./old-process.ts";
 import { waitUntil } from "../process/node-time.ts";
 import { type OpenResources, resourcesAddedSince } from "../process/open-resources.ts";
 import { afterMoveRemedy, type CutOff } from "../process/cut-off.ts";
@@ -14,7 +14,7 @@ export const quietPeriod: { ms: number } = { ms: 3_000 };
 const pollMs = 20;
 
 export class ProgramWork {
-  readonly #node: RunningNode;
+  readonly #node: OldNode;
   /** The new process takes calls as long as this is open. */
   readonly #channel: { readonly isOpen: boolean };
   /** What the program had open when it began to serve. Undefined if resources say nothing about its work. */
@@ -23,7 +23,7 @@ export class ProgramWork {
   #calls = 0;
   #calledAtMs = -Infinity;
 
-  constructor(node: RunningNode, channel: { readonly isOpen: boolean }) {
+  constructor(node: OldNode, channel: { readonly isOpen: boolean }) {
     this.#node = node;
     this.#channel = channel;
     // A process that goes on after its node has other jobs, which open resources too.

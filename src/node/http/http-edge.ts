@@ -49,6 +49,7 @@ import {
   ticketType,
   type Identify,
   type LiveEdge,
+  type LiveHandler,
   type LiveNode,
 } from "./http-live.ts";
 import { ageHeader, decodeArgumentValues, turnHeader } from "./http-protocol.ts";
@@ -68,8 +69,6 @@ import {
 import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 import { Router, type Route } from "./router.ts";
-import type { LiveRequests } from "../live/live-requests.ts";
-import { filesAreGone } from "../running/loaded-soon.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 
@@ -107,6 +106,7 @@ export interface EdgeOptions {
   readonly admin?: AdminPages | undefined;
   /** Absent if the edge serves no live queries. */
   readonly live?: LiveNode | undefined;
+  readonly loadLive?: () => Promise<{ readonly LiveRequests: new (edge: LiveEdge) => LiveHandler }>;
   /** Absent in development and in tests, where callers see the texts of bugs. */
   readonly hideBug?: HideBug | undefined;
   /** Absent unless the app has `fetch`. */
@@ -165,7 +165,7 @@ export class HttpEdge implements HttpHandler {
   readonly #router: Router;
   readonly #routeNames: RouteNames | undefined;
   /** Undefined until the first live query arrives. */
-  #live: LiveRequests | undefined;
+  #live: LiveHandler | undefined;
 
   constructor(options: EdgeOptions) {
     this.#options = options;
@@ -287,14 +287,14 @@ export class HttpEdge implements HttpHandler {
     this.#live?.listeners.endAll();
   }
 
-  #withLive(exchange: HttpExchange, use: (live: LiveRequests) => void): void {
+  #withLive(exchange: HttpExchange, use: (live: LiveHandler) => void): void {
     if (this.#live !== undefined) return use(this.#live);
-    void import("../live/live-requests.ts").then(
+    void this.#options.loadLive!().then(
       ({ LiveRequests }) => {
         this.#live ??= new LiveRequests(this.#liveEdge());
         use(this.#live);
       },
-      (cause: unknown) => this.#refuse(exchange, filesAreGone(cause), "json"),
+      (error: unknown) => this.#refuse(exchange, error, "json"),
     );
   }
 

@@ -38,7 +38,6 @@ export class LiveRequests {
     this.#tickets = new Tickets(edge.node);
   }
 
-  /** Handles the request for one live query or its ticket, whose caller is already authenticated. */
   question(exchange: HttpExchange, target: Target, caller: Caller | undefined, identify: Identify | undefined): void {
     const { service, method } = target;
     const giveTicket = (args: readonly unknown[]): void =>
@@ -58,7 +57,6 @@ export class LiveRequests {
     }
   }
 
-  /** `identify` is undefined if the app does not authenticate. */
   page(exchange: HttpExchange, identify: Identify | undefined): void {
     const edge = this.#edge;
     const query = new URLSearchParams(exchange.url.split("?")[1]);

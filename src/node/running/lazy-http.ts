@@ -50,7 +50,6 @@ export class LazyHttp {
     return (this.loaded ??= enterEmptyContext(() => this.#load()));
   }
 
-
   /** Errors: MK_HELD_BACK if its files are gone. */
   async ownMetrics(): Promise<string> {
     await this.load().catch((cause: unknown) => Promise.reject(filesAreGone(cause)));
@@ -120,6 +119,7 @@ export class LazyHttp {
       missing: (route) => messages.whyMissing(route),
       metrics: own.metrics,
       metricsOfParts: whole && (async () => ({ contentType, body: await whole.metrics() })),
+      loadLive: () => import("../live/live-requests.ts").catch((cause: unknown) => Promise.reject(filesAreGone(cause))),
       ask: (question) => (whole === undefined ? own.ask(question) : whole.answer(question)),
     });
     return http;

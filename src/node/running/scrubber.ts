@@ -11,7 +11,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { sortedName } from "../../log/disk/file-names.ts";
 import { sortedCheckSteps, windowsOf } from "../../log/reading/sorted-damage.ts";
 import { damagedSortedFile, missingSortedFile } from "../../log/sorted/file-format.ts";
-import type { RunningNode } from "../running/running-node.ts";
+import type { RunningNode } from "./running-node.ts";
 
 /** How often a node without sorted files is checked for some. The first pass waits this long too, because a start has more urgent things to read. */
 const pollMs = 3_000;
