@@ -5,6 +5,7 @@
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { PartChild } from "./part-child.ts";
 import { heartbeatMs } from "./part-messages.ts";
+import type { PartSlot } from "./part-slot.ts";
 import { whatStopped } from "../../system/processes.ts";
 
 /** Both thresholds count missed heartbeats. */
@@ -18,58 +19,45 @@ const watchdogMarginMs = 5_000;
 /** A large heap or a slow disk may block a process for longer than its turns may take. */
 const minBusyMs = 30_000;
 
-export interface WatchedChild {
-  readonly child: PartChild;
-  /** The child's name in notes, such as "part 3". */
-  readonly title: string;
-  /** Whether the child runs its part. Only then must it send heartbeats, because loading blocks a process for as long as it takes. */
-  readonly isOwner: boolean;
-  /** Whether another part of this parent reports the hang (node/parts/part-watch.ts). */
-  readonly isReported: boolean;
-}
+const isDebugged = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].some((text) => text.includes("--inspect"));
 
-export class HungParts {
-  readonly #killBusyAfter: number;
-  readonly #onNote: (note: Note) => void;
-
-  /** `maxTurnMs` is 0 if turns may take any time. */
-  constructor(maxTurnMs: number, onNote: (note: Note) => void) {
-    const isDebugged = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].some((text) =>
-      text.includes("--inspect"),
-    );
-    const busyMs = Math.max(maxTurnMs, minBusyMs) + watchdogMarginMs;
-    this.#killBusyAfter = maxTurnMs === 0 || isDebugged ? Infinity : busyMs / heartbeatMs;
-    this.#onNote = onNote;
-  }
-
-  /** Call this for each child, once in each heartbeat interval. Returns whether its `isHung` has changed. */
-  check(watched: WatchedChild): boolean {
-    const { child, title, isOwner, isReported } = watched;
+/** Call this once in each heartbeat interval. Returns whether any `isHung` has changed. `maxTurnMs` is 0 if turns may take any time. */
+export function checkHeartbeats(slots: readonly PartSlot[], maxTurnMs: number, onNote: (note: Note) => void): boolean {
+  const busyMs = Math.max(maxTurnMs, minBusyMs) + watchdogMarginMs;
+  const killBusyAfter = maxTurnMs === 0 || isDebugged ? Infinity : busyMs / heartbeatMs;
+  const answering = slots.filter(({ run }) => run?.state === "owning" && run.child.missedHeartbeats <= 1);
+  let hasChanged = false;
+  for (const { run, title } of slots) {
+    if (run === undefined) continue;
+    const { child } = run;
+    // Only an owner must send heartbeats, because loading blocks a process for as long as it takes.
+    const isOwner = run.state === "owning";
+    // Another part of this parent reports the hang of an owner (node/parts/part-watch.ts).
+    const isReported = isOwner && answering.some((other) => other.run !== run);
     const missed = child.missedHeartbeats++;
     const isSuspended = missed >= noteAfter && whatStopped(child.pid) === "signal";
     const isHung = missed >= noteAfter && (isOwner || isSuspended);
-    const wasHung = child.isHung;
-    const killAfter = isSuspended ? killSuspendedAfter : this.#killBusyAfter;
-    if (isHung && !wasHung && !isReported) this.#noteHung(watched, isSuspended, killAfter - missed);
-    if (wasHung && missed < noteAfter && !isReported)
-      this.#onNote({ level: "info", message: `${title} answers again` });
+    const killAfter = isSuspended ? killSuspendedAfter : killBusyAfter;
+    if (isHung && !child.isHung && !isReported) onNote(hungNote(title, child, isSuspended, killAfter - missed));
+    if (child.isHung && missed < noteAfter && !isReported) onNote({ level: "info", message: `${title} answers again` });
+    hasChanged ||= isHung !== child.isHung;
     child.isHung = isHung;
     if (isHung && missed >= killAfter) {
       const message = `${title} has hung for ${seconds(missed)} s: process ${child.pid} is killed, which loses nothing`;
-      this.#onNote({ level: "warn", message });
+      onNote({ level: "warn", message });
       child.kill();
     }
-    return isHung !== wasHung;
   }
+  return hasChanged;
+}
 
-  #noteHung({ child, title }: WatchedChild, isSuspended: boolean, heartbeatsLeft: number): void {
-    const cause = isSuspended ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
-    const remedy =
-      heartbeatsLeft === Infinity
-        ? "Kill the process if it does not recover. It starts again, and nothing is lost."
-        : `It is replaced in ${seconds(Math.max(heartbeatsLeft, 0))} s, unless it recovers. Nothing is lost.`;
-    this.#onNote({ level: "warn", message: `${title} hangs: process ${child.pid} ${cause}`, fields: { remedy } });
-  }
+function hungNote(title: string, { pid }: PartChild, isSuspended: boolean, heartbeatsLeft: number): Note {
+  const cause = isSuspended ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
+  const remedy =
+    heartbeatsLeft === Infinity
+      ? "Kill the process if it does not recover. It starts again, and nothing is lost."
+      : `It is replaced in ${seconds(Math.max(heartbeatsLeft, 0))} s, unless it recovers. Nothing is lost.`;
+  return { level: "warn", message: `${title} hangs: process ${pid} ${cause}`, fields: { remedy } };
 }
 
 function seconds(heartbeats: number): number {

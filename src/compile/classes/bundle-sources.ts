@@ -14,7 +14,7 @@ import { type ClassName, classNamesOf } from "./class-names.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { isTypeScript } from "../text/module-format.ts";
 import { stripTypes } from "../text/strip-types.ts";
-import { findListCalls, type ListCall, stampsOf, textOfStamp } from "../lists/list-stamps.ts";
+import { findListCalls, stampsOf, textOfStamp } from "../lists/list-stamps.ts";
 
 /** A position in a source. Line and column count from zero. */
 interface OriginalPosition {
@@ -107,8 +107,8 @@ export class BundleSources {
     const position = this.#positionOf(call.start) ?? this.#positionOf(call["arguments"][0].start);
     if (position === undefined || !this.#contents.has(position.source)) return undefined;
     const { source, line, column } = position;
-    const read = (): SourceStamps => new SourceStamps(this.#fileOf(source), this.#contents.get(source)!);
-    return this.#stamps.getOrInsertComputed(source, read).at(line, column);
+    const read = (): SourceStamps => sourceStamps(this.#fileOf(source), this.#contents.get(source)!);
+    return this.#stamps.getOrInsertComputed(source, read)(line, column);
   }
 
   #classesOf(source: string): OriginalClasses | undefined {
@@ -197,28 +197,22 @@ class OriginalClasses {
   }
 }
 
-// The stamps of the lists in one source of a bundle that was built without our plugin. A minifier has rewritten their functions, so they
-// are stamped from the text in the source map.
+/** Returns the stamp of the call around a position. */
+type SourceStamps = (line: number, column: number) => string | undefined;
 
-class SourceStamps {
-  readonly #lines: Lines;
-  readonly #calls: readonly ListCall[];
-  readonly #stamps: readonly (string | undefined)[];
-
-  constructor(filename: string, text: string) {
-    this.#lines = new Lines(text);
-    this.#calls = findListCalls(parse(filename, text));
-    const script = withoutTypes(filename, text);
-    const stamps = [...stampsOf(parse("script.jsx", script)).values()];
-    this.#stamps =
-      stamps.length === this.#calls.length ? stamps.map((stamp) => stamp && textOfStamp(stamp, false)) : [];
-  }
-
-  /** The stamp of the call around this position. */
-  at(line: number, column: number): string | undefined {
-    const offset = this.#lines.offsetOf(line, column);
-    return this.#stamps[this.#calls.findLastIndex(({ call }) => call.start <= offset && offset < call.end)];
-  }
+/**
+ * The stamps of the lists in one source of a bundle that was built without our plugin. A minifier has rewritten their functions, so they
+ * are stamped from the text in the source map.
+ */
+function sourceStamps(filename: string, text: string): SourceStamps {
+  const lines = new Lines(text);
+  const calls = findListCalls(parse(filename, text));
+  const stamps = [...stampsOf(parse("script.jsx", withoutTypes(filename, text))).values()];
+  const texts = stamps.length === calls.length ? stamps.map((stamp) => stamp && textOfStamp(stamp, false)) : [];
+  return (line, column) => {
+    const offset = lines.offsetOf(line, column);
+    return texts[calls.findLastIndex(({ call }) => call.start <= offset && offset < call.end)];
+  };
 }
 
 function parse(filename: string, text: string): Node {

@@ -11,7 +11,7 @@ import { errorAnswer, textAnswer, uncachedJsonHeaders, withHeaders } from "./htt
 import { BodyMemory } from "./http-body.ts";
 import { ParsedBody, type HttpAnswer, type HttpExchange } from "./http-exchange.ts";
 import { bodyFormat, pathOf } from "./http-request.ts";
-import { RouteNames, type ActiveRoute } from "./route-names.ts";
+import { type ActiveRoute, type NameRoute, routeNamer } from "./route-names.ts";
 
 export interface AdminOptions {
   /** The name of the node. */
@@ -48,12 +48,12 @@ export const probePaths: readonly string[] = ["/livez", "/readyz", "/metrics"];
 export class AdminPages {
   readonly #options: AdminOptions;
   readonly #memory = new BodyMemory(64 * maxQuestionBytes);
-  readonly #routes: RouteNames | undefined;
+  readonly #nameRoute: NameRoute | undefined;
   #page: string | undefined;
 
   constructor(options: AdminOptions) {
     this.#options = options;
-    this.#routes = options.activeRoute && new RouteNames(options.activeRoute);
+    this.#nameRoute = options.activeRoute && routeNamer(options.activeRoute);
   }
 
   /** Whether `handle` answers the URL with one of the `probePaths`. */
@@ -87,7 +87,7 @@ export class AdminPages {
   handle(exchange: HttpExchange, access: AdminAccess, metricsAccess: AdminAccess = "open"): void {
     const path = pathOf(exchange.url);
     const page = lastSegment(path);
-    if (this.#isPage(page) || page === "/history") this.#routes?.name(exchange, page);
+    if (this.#isPage(page) || page === "/history") this.#nameRoute?.(exchange, page);
     const { metricsOfParts } = this.#options;
     const refusal = page === "/metrics" && metricsAccess !== "open" && refusalOf(exchange.allHeaders(), metricsAccess);
     if (refusal) exchange.answer(errorAnswer(refusal));

@@ -67,7 +67,7 @@ import {
   noKey,
 } from "./http-request.ts";
 import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
-import { RouteNames, type ActiveRoute } from "./route-names.ts";
+import { type ActiveRoute, type NameRoute, routeNamer } from "./route-names.ts";
 import { Router, type Route } from "./router.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
@@ -163,7 +163,7 @@ export class HttpEdge implements HttpHandler {
   readonly #statusOf: StatusChooser;
   readonly #app: AppDefinition;
   readonly #router: Router;
-  readonly #routeNames: RouteNames | undefined;
+  readonly #nameRoute: NameRoute | undefined;
   /** Undefined until the first live query arrives. */
   #live: LiveHandler | undefined;
 
@@ -176,7 +176,7 @@ export class HttpEdge implements HttpHandler {
     this.#http = options.http ?? {};
     this.#app = options.app ?? new AppDefinition({ version: 1 });
     this.#router = new Router(this.#app, this.#http.basePath);
-    this.#routeNames = options.activeRoute && new RouteNames(options.activeRoute, this.#http.basePath);
+    this.#nameRoute = options.activeRoute && routeNamer(options.activeRoute, this.#http.basePath);
     this.limits = { ...defaultHttpLimits, ...options.limits };
     this.#shortText = Math.min(this.limits.maxDepth, this.limits.maxParsedBytes / worstFactor);
     this.memory = new BodyMemory(this.limits.maxBodiesBytes);
@@ -189,7 +189,7 @@ export class HttpEdge implements HttpHandler {
     if (target === undefined && mount === undefined && admin !== undefined && probePaths.includes(path))
       return admin.besideServices(exchange);
     if (document !== undefined && isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) {
-      this.#routeNames?.name(exchange, documentPath);
+      this.#nameRoute?.(exchange, documentPath);
       const answering = documentAnswer(exchange, this.#http, document, this.#noteAuthenticate);
       return void answering.then((answer) => exchange.answer(answer));
     }
@@ -213,8 +213,8 @@ export class HttpEdge implements HttpHandler {
         return exchange.answer(errorAnswer(error, { allow: methods.join(", ") }));
       }
     }
-    if (this.#routeNames !== undefined && target !== undefined)
-      this.#routeNames.name(exchange, isPage || isForUser ? "/-/live" : this.#templateOf(target));
+    if (this.#nameRoute !== undefined && target !== undefined)
+      this.#nameRoute(exchange, isPage || isForUser ? "/-/live" : this.#templateOf(target));
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(refusalAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));

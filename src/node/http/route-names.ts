@@ -18,22 +18,32 @@ const maxPrefixes = 4;
 const maxPrefixLength = 100;
 const anyPrefix = "/*";
 
-export class RouteNames {
-  readonly #active: ActiveRoute;
-  readonly #basePath: string | undefined;
-  readonly #prefixes = new Set<string>();
+/** Names the span of the request. `end` is the route below the mount, with one segment for each segment that it has matched. */
+export type NameRoute = (exchange: HttpExchange, end: string) => void;
 
-  constructor(active: ActiveRoute, basePath?: string) {
-    this.#active = active;
-    this.#basePath = basePath;
-  }
+export function routeNamer(activeRoute: ActiveRoute, basePath?: string): NameRoute {
+  const prefixes = new Set<string>();
 
   /**
-   * Names the span of the request. `end` is the route below the mount, with one segment for each segment that it has
-   * matched.
+   * Returns the route of the mount: the part of `sent` before the segments of `end`. `known` is the route that the
+   * framework has found, with its placeholders.
    */
-  name(exchange: HttpExchange, end: string): void {
-    const active = this.#active();
+  function prefixOf(sent: string, path: string, end: string, known: string | undefined): string {
+    const before = (whole: string): string =>
+      whole
+        .split("/")
+        .slice(0, 1 - end.split("/").length)
+        .join("/");
+    const prefix = before(sent);
+    if (prefix === "") return "";
+    if (prefix.toLowerCase() === basePath?.toLowerCase()) return basePath;
+    if (known !== undefined && known !== "/" && before(path) === "") return known;
+    if (prefixes.size < maxPrefixes && prefix.length <= maxPrefixLength) prefixes.add(prefix);
+    return prefixes.has(prefix) ? prefix : anyPrefix;
+  }
+
+  return (exchange, end) => {
+    const active = activeRoute();
     if (active === undefined) return;
     const path = pathOf(exchange.url);
     // Hono does not say which prefix it has removed, so the span's attributes are the next source of the whole path.
@@ -43,24 +53,6 @@ export class RouteNames {
     );
     // If the paths differ, a route of the program has made its own request to the node, and the span keeps that route's
     // name.
-    if (sent.endsWith(path)) active.route = this.#prefixOf(sent, path, end, active.route) + end;
-  }
-
-  /**
-   * Returns the route of the mount: the part of `sent` before the segments of `end`. `known` is the route that the
-   * framework has found, with its placeholders.
-   */
-  #prefixOf(sent: string, path: string, end: string, known: string | undefined): string {
-    const before = (whole: string): string =>
-      whole
-        .split("/")
-        .slice(0, 1 - end.split("/").length)
-        .join("/");
-    const prefix = before(sent);
-    if (prefix === "") return "";
-    if (prefix.toLowerCase() === this.#basePath?.toLowerCase()) return this.#basePath;
-    if (known !== undefined && known !== "/" && before(path) === "") return known;
-    if (this.#prefixes.size < maxPrefixes && prefix.length <= maxPrefixLength) this.#prefixes.add(prefix);
-    return this.#prefixes.has(prefix) ? prefix : anyPrefix;
-  }
+    if (sent.endsWith(path)) active.route = prefixOf(sent, path, end, active.route) + end;
+  };
 }
