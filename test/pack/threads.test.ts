@@ -29,7 +29,10 @@ test("threads and processes start in one place each", () => {
     "src/cluster/process/child.ts",
     "src/system/processes.ts",
   ]);
-  assert.deepEqual(filesWith(/new Child\b/g), ["src/cli/run/dev-process.ts", "src/cluster/parts/part-child.ts"]);
+  assert.deepEqual(filesWith(/(?:new|extends) Child\b/g), [
+    "src/cli/run/dev-process.ts",
+    "src/cluster/parts/part-child.ts",
+  ]);
 });
 
 test("the list of started programs is complete", () => {
