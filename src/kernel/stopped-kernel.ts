@@ -31,7 +31,7 @@ export class StoppedKernel {
     this.#kernel = kernel;
     kernel.clock.now = recorded.now;
     kernel.clock.skew = recorded.skew;
-    kernel.recorder.resume({ ...recorded, lastId: kernel.lastId });
+    Object.assign(kernel.recorder.recorded, recorded, { lastId: kernel.lastId });
     declareTables(kernel.heap, kernel.state);
     // If the last process died during an input, the first record must be a "began" event: any other record would mean
     // that the process survived that input, and would clear its count of crashes. Versions up to 0.2.0 also recorded
@@ -88,21 +88,14 @@ export class StoppedKernel {
   run(input: SystemInput): void {
     const kernel = this.#kernel;
     const { recorder, executor, clock, ledger } = kernel;
-    recorder.begin(input);
-    kernel.executed++;
+    kernel.beginRecord(input);
     const run = (): void => {
       input.run();
       if (this.#event !== undefined) keepStartMarks(kernel.state, ledger.beganAt, clock.now);
     };
     const result = executor.runStopped({ ...input, run }, recorder.writer, kernel.turnClock());
-    if (result.kind === "read") {
-      recorder.abandon();
-      kernel.executed--;
-      return;
-    }
-    kernel.lastId = result.lastId;
-    recorder.commit(kernel.executed, result.lastId, result.outputs, undefined, this.#event);
-    if (this.#event !== undefined) ledger.note(this.#event, clock.now, clock.now);
+    if (result.kind === "read") return kernel.abandonRecord();
+    kernel.commitRecord(result.lastId, result.outputs, undefined, this.#event);
     this.#event = undefined;
   }
 

@@ -280,7 +280,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "finishing",
     "history-trimming",
     "key-indexes",
-    "key-source",
     "key-view",
     "keyed-services",
     "pass-progress",

@@ -209,8 +209,8 @@ const kernel: readonly Mutant[] = [
     name: "deferred-not-woken-at-start",
     file: "kernel/waiting/turn-queue.js",
     invariant: "liveness",
-    find: "for (const lane of [this.#laneOf.local, this.#laneOf.timer, this.#laneOf.deferred])",
-    replace: "for (const lane of [this.#laneOf.local, this.#laneOf.timer])",
+    find: "for (const lane of [this.laneOf.local, this.laneOf.timer, this.laneOf.deferred])",
+    replace: "for (const lane of [this.laneOf.local, this.laneOf.timer])",
     why: "what could run at the crash waits for another turn to write something",
   },
   {

@@ -44,9 +44,9 @@ import {
 import { distinct, judgeHarm, refuses, requireNoLoss } from "./upgrade-harm.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../../turn/state/code-outline.ts";
 import { type NodeState, ReplyState, type TimerState } from "../../turn/state/node-state.ts";
-import type { KeySource } from "../../keys/view/key-source.ts";
 import { KeyView } from "../../keys/view/key-view.ts";
 import { sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
+import type { KeySource } from "../../keys/life/key-indexes.ts";
 
 /** What the check needs of the executor. */
 type CheckedExecutor = KeySource & TrialPorts["executor"];

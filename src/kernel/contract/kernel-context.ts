@@ -2,7 +2,12 @@
 import type { TurnExecutor } from "../../executor/executor.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect, Note } from "./kernel-effect.ts";
-import type { KernelCounters, KernelLimits, KernelOptions, MemoryVerdict } from "./kernel-options.ts";
+import type { KernelCounters, KernelLimits, KernelOptions } from "./kernel-options.ts";
+import { KernelClock } from "../time/kernel-clock.ts";
+import { MemoryUse } from "../waiting/memory-use.ts";
+import { ChannelTable } from "../records/channel-table.ts";
+import { RunLedger } from "../records/run-ledger.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
 
 export interface KernelContext {
   readonly options: KernelOptions;
@@ -10,12 +15,17 @@ export interface KernelContext {
   readonly counters: KernelCounters;
   readonly state: NodeState;
   readonly executor: TurnExecutor;
-  readonly clock: { readonly now: number; readonly skew: number; readonly processMs: number };
-  readonly memory: { readonly verdict: MemoryVerdict };
+  readonly clock: KernelClock;
+  readonly memory: MemoryUse;
+  readonly channels: ChannelTable;
+  readonly ledger: RunLedger;
+  readonly queue: { addSystem(input: SystemInput): void };
   readonly executed: number;
   readonly durable: number;
   /** The last number that the turns before the running one have given. */
   readonly lastId: number;
   emit(effect: KernelEffect): void;
+  /** Emits the effect when the last executed turn is durable. */
+  emitWhenDurable(effect: Extract<KernelEffect, { kind: "keepSorted" | "answer" }>): void;
   note(note: Note): void;
 }

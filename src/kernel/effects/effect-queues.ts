@@ -435,7 +435,7 @@ export class EffectQueues implements QueuedEffectsView {
     if (this.#loops.dueAt <= this.#kernel.clock.processMs)
       for (const run of this.#loops.takeDue()) this.#unsynced.push({ kind: "ask", turn: this.#kernel.executed, run });
     if (this.#unsynced.length > 0) this.#passDurable();
-    if ((this.#marks.hasTakenBack || this.#throttling.hasUnwritten) && this.#kernel.mayRunTurns) {
+    if (this.#kernel.mayRunTurns) {
       this.#marks.writeTakenBack();
       this.#throttling.write();
     }
@@ -450,7 +450,6 @@ export class EffectQueues implements QueuedEffectsView {
     if (this.#errors.isFull) return;
     if (this.#limit === "none" || this.#durable < this.#firstTurn || this.#unqueued.length > 0) return;
     this.#hasChanged = !this.#fillAll();
-    if (!this.#marks.hasAdded) return;
     for (const run of this.#marks.writeAdded())
       this.#unsynced.push({ kind: "start", turn: this.#kernel.executed, run });
   }

@@ -2,14 +2,12 @@
 import type { EffectState } from "../../turn/state/node-state.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
-import type { RunLedger } from "../records/run-ledger.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import type { NeedPorts } from "../waiting/work-on-disk.ts";
 import type { ThrownTry } from "../../turn/contract/turn-options.ts";
 
 export interface EffectQueuePorts extends KernelContext {
-  readonly ledger: RunLedger;
-  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome" | "ownerLoad" | "admission">;
+  readonly queue: TurnQueue;
   /** Undefined in a kernel that wakes no keys. */
   readonly sleep: object | undefined;
   /** False while turns wait for the disk, and after the last record. */

@@ -61,14 +61,6 @@ export class PendingMarks {
     this.#kernel = kernel;
   }
 
-  get hasAdded(): boolean {
-    return this.#added.length > 0;
-  }
-
-  get hasTakenBack(): boolean {
-    return this.#takenBack.size > 0;
-  }
-
   add(run: Run): void {
     this.#added.push(run);
   }
@@ -85,6 +77,7 @@ export class PendingMarks {
   /** Returns the runs, which may start when the turn is durable. */
   writeAdded(): Run[] {
     const runs = this.#added;
+    if (runs.length === 0) return runs;
     this.#added = [];
     this.#write("effects are marked as started", runs, (effect) => {
       touch(effect).wasTried = true;
@@ -93,6 +86,7 @@ export class PendingMarks {
   }
 
   writeTakenBack(): void {
+    if (this.#takenBack.size === 0) return;
     const runs = [...this.#takenBack].filter(({ effect }) => this.#kernel.state.effects.has(effect.key));
     this.#takenBack.clear();
     if (runs.length === 0) return;

@@ -119,10 +119,6 @@ export class Throttling {
     else if (afterMs > 0 && clock.now + afterMs > stored) this.#unwritten.set(key, clock.now + afterMs);
   }
 
-  get hasUnwritten(): boolean {
-    return this.#unwritten.size > 0;
-  }
-
   /** Runs a turn that stores the changed pauses, if there are any. */
   write(): void {
     if (this.#unwritten.size === 0) return;

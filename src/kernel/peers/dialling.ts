@@ -5,7 +5,7 @@
  * connections.
  */
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
-import type { KernelLimits, Names, Peering } from "../contract/kernel-options.ts";
+import type { KernelLimits, Peering } from "../contract/kernel-options.ts";
 
 export interface Failing {
   readonly count: number;
@@ -25,12 +25,9 @@ const refusedDelayMs = 1000;
 const notedFailures = 40;
 
 export class Dialling {
-  /** The peers that this node dials. Those in `sought` have no configured address, and have to publish one. */
-  readonly #dials: Names;
-  readonly #peering: Pick<Peering, "sought" | "publishedKey">;
+  readonly #peering: Pick<Peering, "dials" | "sought" | "publishedKey" | "restsFirst">;
   /** Peers that are to be dialled as soon as they have an address. */
   readonly #awaitingAddress = new Set<string>();
-  readonly #restsFirst: boolean;
   readonly #redialDelayMs: number;
   readonly #emit: (effect: KernelEffect) => void;
   readonly #note: (note: Note) => void;
@@ -51,16 +48,14 @@ export class Dialling {
     note: (note: Note) => void,
   ) {
     this.#peering = peering;
-    this.#dials = peering.dials;
     this.#redialDelayMs = redialDelayMs;
-    this.#restsFirst = peering.restsFirst === true;
     this.#emit = emit;
     this.#note = note;
   }
 
   /** Whether this node can count on reaching the peer. */
   canDial(peer: string): boolean {
-    return this.#dials.has(peer) && this.#peering.sought?.has(peer) !== true;
+    return this.#peering.dials.has(peer) && this.#peering.sought?.has(peer) !== true;
   }
 
   dial(peer: string, delayMs: number): void {
@@ -76,13 +71,10 @@ export class Dialling {
 
   /** Called when a connection is gone or could not be made. `hasBusiness`: something waits for the peer. */
   again(peer: string, isRefused: boolean, hasBusiness: boolean): void {
-    if (!this.#dials.has(peer)) return;
+    if (!this.#peering.dials.has(peer)) return;
     // Either side dials as soon as it has something to say.
-    if (this.#restsFirst && !hasBusiness) this.#setResting(peer, true);
-    if (this.isResting(peer)) {
-      if (!hasBusiness) return;
-      this.#setResting(peer, false);
-    }
+    if (!hasBusiness && (this.#restsFirst(peer) || this.isResting(peer))) return this.rest(peer);
+    this.#setResting(peer, false);
     const delayMs = Math.max(isRefused ? refusedDelayMs : this.#redialDelayMs, this.#failures.size * delayPerPeerMs);
     this.dial(peer, delayMs);
   }
@@ -101,12 +93,16 @@ export class Dialling {
   }
 
   isResting(peer: string): boolean {
-    return this.#restExceptions.has(peer) !== (this.#restsFirst && this.#dials.has(peer));
+    return this.#restExceptions.has(peer) !== this.#restsFirst(peer);
   }
 
   #setResting(peer: string, rests: boolean): void {
-    if (rests === (this.#restsFirst && this.#dials.has(peer))) this.#restExceptions.delete(peer);
+    if (rests === this.#restsFirst(peer)) this.#restExceptions.delete(peer);
     else this.#restExceptions.add(peer);
+  }
+
+  #restsFirst(peer: string): boolean {
+    return this.#peering.restsFirst === true && this.#peering.dials.has(peer);
   }
 
   /** Whether this node has ended the peer's rest, and has reached it at once. */

@@ -5,7 +5,6 @@
  * for room in the outbox to that peer always leaves the inbox (kernel/waiting/turn-queue.ts).
  */
 import type { Session } from "../../protocol/session.ts";
-import type { InboxShare } from "../../protocol/channel.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
 
 /**
@@ -16,13 +15,11 @@ const heartbeatIntervalMs = 5_000;
 
 export class InboxPressure {
   readonly #kernel: KernelContext;
-  readonly #share: InboxShare;
   /** Sessions whose connections are not read, with the time of the last pong sent to them (at first, of the pause). */
   readonly #paused = new Map<Session, number>();
 
-  constructor(kernel: KernelContext, share: InboxShare) {
+  constructor(kernel: KernelContext) {
     this.#kernel = kernel;
-    this.#share = share;
   }
 
   get size(): number {
@@ -31,7 +28,7 @@ export class InboxPressure {
 
   #limitBytes(): number {
     const { inboxMemoryBytes, nodeInboxMemoryBytes, inboxSpareBytes } = this.#kernel.limits;
-    return this.#share.usedBytes > nodeInboxMemoryBytes ? inboxSpareBytes : inboxMemoryBytes;
+    return this.#kernel.channels.inboxes.usedBytes > nodeInboxMemoryBytes ? inboxSpareBytes : inboxMemoryBytes;
   }
 
   isPaused(session: Session): boolean {

@@ -14,14 +14,10 @@ import { checkKey, type KeyVerdict } from "../../protocol/pinning.ts";
 import type { Session } from "../../protocol/session.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
 import { endedIncarnations, type ChannelRestarts } from "./channel-restarts.ts";
-import type { ChannelTable } from "../records/channel-table.ts";
-import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { incarnationTowards } from "../../turn/state/peer-tables.ts";
 
 export interface IntroductionPorts extends KernelContext {
-  readonly channels: ChannelTable;
   readonly restarts: Pick<ChannelRestarts, "isUnderWay" | "learnIncarnation">;
-  readonly queue: Pick<TurnQueue, "addSystem">;
 }
 
 /**

@@ -9,7 +9,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError, releaseTooOld } from "../../base/error.ts";
-import { nearestName } from "../../base/near-names.ts";
+import { nearestName, didYouMean } from "../../base/near-names.ts";
 import { indexOfPart, partsDiffer } from "../../base/part.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { DecodeError, Reader } from "../../codec/reader.ts";
@@ -111,7 +111,7 @@ export class Peers {
   constructor(kernel: PeerPorts) {
     const emit = (effect: KernelEffect): void => kernel.emit(effect);
     this.#kernel = kernel;
-    this.#pressure = new InboxPressure(kernel, kernel.channels.inboxes);
+    this.#pressure = new InboxPressure(kernel);
     this.#introductions = new Introductions(kernel, (peer) => this.closePeer(peer));
     this.#dialling = new Dialling(kernel.options.peering, kernel.limits, emit, (note) => kernel.note(note));
   }
@@ -141,10 +141,8 @@ export class Peers {
     const session = this.#sessions.get(connection);
     if (session === undefined) return;
     this.#forget(session);
-    const { dialled } = session;
-    if (dialled !== undefined && !this.#open.has(dialled)) this.#redial(dialled);
-    const peer = session.channel?.peer;
-    if (dialled === undefined && peer !== undefined && !this.#open.has(peer)) this.#redial(peer);
+    const peer = session.dialled ?? session.channel?.peer;
+    if (peer !== undefined && !this.#open.has(peer)) this.#redial(peer);
   }
 
   dialFailed(peer: string, reason: string): void {
@@ -417,13 +415,11 @@ export class Peers {
 
   /** Called when more turns are durable: a greeting may have waited for one of them. */
   becameDurable(): void {
-    for (const session of this.#postponed) this.#judgeAgain(session);
-  }
-
-  #judgeAgain(session: Session): void {
-    if (!this.#introductions.isSettled(session.peer!)) return;
-    this.#postponed.delete(session);
-    this.#orRefuse(session, () => this.#handleGreeting(session, session.peerGreeting!, true));
+    for (const session of this.#postponed) {
+      if (!this.#introductions.isSettled(session.peer!)) continue;
+      this.#postponed.delete(session);
+      this.#orRefuse(session, () => this.#handleGreeting(session, session.peerGreeting!, true));
+    }
   }
 
   #handleGreeting(session: Session, hello: Hello, wasPostponed: boolean): void {
@@ -687,7 +683,7 @@ export class Peers {
     this.#kernel.note({
       level: "warn",
       code: "MK_PEER_UNKNOWN",
-      message: `a message for ${node} is kept until ${node} becomes a peer of this node (--peer)${near === undefined ? "" : `; did you mean ${near}?`}`,
+      message: `a message for ${node} is kept until ${node} becomes a peer of this node (--peer)${didYouMean(near)}`,
     });
   }
 }

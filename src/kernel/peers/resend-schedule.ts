@@ -15,7 +15,6 @@ import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
 import { mismatchOf, nameOfLetter } from "../../turn/state/letter-inputs.ts";
 import { isRetriedByNode } from "../../turn/work/letter-view.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
-import type { ChannelTable } from "../records/channel-table.ts";
 import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { takeFirst } from "../../base/first-items.ts";
 import { recallStub, stubCounts, type StubLetter, stubsOnDisk, stubTagOf } from "../../turn/sorted/letter-entries.ts";
@@ -35,7 +34,6 @@ const pollMs = 10;
 const refusalTimeoutMs = 5_000;
 
 export interface ResendPorts extends KernelContext {
-  readonly channels: Pick<ChannelTable, "get">;
   readonly peers: { reachOf(peer: string): { readonly state: string } };
   readonly queue: { addSystem(input: SystemInput): void; readonly inboxes: { wakeAll(): void } };
 }

@@ -46,7 +46,11 @@ export class ChannelTable {
   /** Called when the peer's key or incarnation was learned or has changed in this turn. The turn's record says so. */
   noteMeeting(channel: Channel, reset: boolean, turn: number): void {
     channel.metTurn = turn;
-    this.#noteIntroduction(channel, reset);
+    const index = this.indexOf(channel);
+    // One introduction is enough for everything that a turn learns about a peer.
+    const last = this.#introductions.at(-1);
+    if (last?.index === index && !last.reset) this.#introductions.pop();
+    this.#introductions.push({ index, peer: channel.peer, incarnation: channel.incarnation, key: channel.key, reset });
   }
 
   all(): Iterable<Channel> {
@@ -82,14 +86,6 @@ export class ChannelTable {
     const { peer, incarnation, key } = channel;
     this.#introductions.push({ index, peer, incarnation, key, reset: false });
     return index;
-  }
-
-  #noteIntroduction(channel: Channel, reset: boolean): void {
-    const index = this.indexOf(channel);
-    // One introduction is enough for everything that a turn learns about a peer.
-    const last = this.#introductions.at(-1);
-    if (last?.index === index && !last.reset) this.#introductions.pop();
-    this.#introductions.push({ index, peer: channel.peer, incarnation: channel.incarnation, key: channel.key, reset });
   }
 
   takeIntroductions(): RecordHead["peers"] {

@@ -22,15 +22,11 @@ import {
 } from "../../turn/state/kept-answers.ts";
 import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
-import type { KernelEffect } from "../contract/kernel-effect.ts";
-import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 
 export interface AnswerPorts extends KernelContext {
-  readonly queue: { addSystem(input: SystemInput): void };
   readonly unsentAnswers: UnsentAnswers;
-  emitWhenDurable(answer: Extract<KernelEffect, { kind: "answer" }>): void;
 }
 
 /** A file that is being written, and the answers in it, in order. */

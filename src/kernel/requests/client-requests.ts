@@ -24,16 +24,15 @@ import {
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
-import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { IdempotencyMemory } from "./idempotency-memory.ts";
 import { LateCalls } from "./late-calls.ts";
 import { PageIdempotency } from "./page-idempotency.ts";
 import { RequestQueue } from "./request-queue.ts";
-import { UnreadableIdempotency } from "./unreadable-idempotency.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
+import type { ErrorCode } from "../../base/error-codes.ts";
 
 export interface RequestPorts extends KernelContext {
   readonly idempotencyMemory: IdempotencyMemory;
@@ -70,6 +69,8 @@ const waitForAnswers: Admission = { kind: "wait", need: { kind: "answers" } };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
+/** The least time between two notes that idempotency keys cannot be read. */
+const noteIntervalMs = 60_000;
 /** Where owners take turns, the limit of waiting requests has a reserve. These are its size and each owner's part, as fractions of the limit. */
 const reserve = { total: 1 / 4, perOwner: 1 / 100 };
 
@@ -80,13 +81,11 @@ export class ClientRequests {
   readonly #waiters = new Map<string, number[]>();
   readonly #pageIdempotency = new PageIdempotency();
   readonly #ports: RequestPorts;
-  readonly #limits: KernelLimits;
   readonly #answers: AnswerReader;
   readonly #app: RequestPorts["options"]["app"];
   readonly #memory: IdempotencyMemory;
-  readonly #unsent: UnsentAnswers;
   readonly #onDisk: IdempotencyLookup;
-  readonly #unreadable: UnreadableIdempotency;
+  #noNoteBefore = 0;
   /**
    * The request that has last found room for a new key. It is admitted again after its service has woken, and keeps that
    * room: the open keys that wake with the service could otherwise cause a sweep that puts it to sleep again, for ever.
@@ -97,13 +96,10 @@ export class ClientRequests {
     this.queue = new RequestQueue(ports.options.app);
     this.lateCalls = new LateCalls(ports.options.part !== undefined);
     this.#ports = ports;
-    this.#limits = ports.limits;
     this.#answers = answers;
     this.#app = ports.options.app;
     this.#memory = ports.idempotencyMemory;
-    this.#unsent = ports.unsentAnswers;
     this.#onDisk = new IdempotencyLookup(ports.executor);
-    this.#unreadable = new UnreadableIdempotency(ports);
   }
 
   /**
@@ -114,13 +110,13 @@ export class ClientRequests {
     if (this.isStopping) return "the node is stopping";
     if (memoryShortage !== undefined) return memoryShortage;
     const { length } = this.queue;
-    const max = this.#limits.maxWaitingRequests * (1 + reserve.total);
+    const max = this.#ports.limits.maxWaitingRequests * (1 + reserve.total);
     return length < max ? undefined : `${length} requests wait for their turns`;
   }
 
   /** Why the request may not use the reserve; undefined if it may, or needs none. */
   refusalOfReserve(request: ExternalRequest): string | undefined {
-    const max = this.#limits.maxWaitingRequests;
+    const max = this.#ports.limits.maxWaitingRequests;
     if (this.queue.length < max) return undefined;
     const count = this.queue.countFor(request);
     return count < max * reserve.perOwner ? undefined : `${count} requests to the same owner wait for their turns`;
@@ -138,7 +134,7 @@ export class ClientRequests {
   /** Called only when it is the request's turn, so that its earlier tries have run. */
   admit(request: ExternalRequest, state: NodeState): Admission {
     const service = this.#app.nameOf(request.service);
-    if (service === undefined) return { kind: "answer", outcome: { ok: false, error: keyTooLong() } };
+    if (service === undefined) return failWith(keyTooLong());
     const why = request.backpressure?.();
     if (why !== undefined) return { kind: "answer", outcome: backpressureOutcome(request, why) };
     const key = keyOf(request);
@@ -157,7 +153,7 @@ export class ClientRequests {
     const fingerprint = fingerprintOf(spelling === request.service ? request : { ...request, service: spelling });
     const { session } = request;
     const prepare =
-      session && ((now: number) => acknowledgeSession(state, session, now, this.#limits.idempotencyKeepMs));
+      session && ((now: number) => acknowledgeSession(state, session, now, this.#ports.limits.idempotencyKeepMs));
     const input: TurnInput = {
       kind: "request",
       request: message,
@@ -194,7 +190,7 @@ export class ClientRequests {
     // The turn checks `from`, but a kept answer needs no turn, and a dead letter does not remember its session.
     if (known !== undefined || session !== undefined) {
       const error = this.#ports.executor.facts.refusalOfReserved(message);
-      if (error !== undefined) return { kind: "answer", outcome: { ok: false, error } };
+      if (error !== undefined) return failWith(error);
     }
     if (known === undefined) {
       const refusal = this.#refuseFenced(request, state) ?? this.#refuseHeavyOwner(request);
@@ -230,12 +226,12 @@ export class ClientRequests {
 
   /** `answer`: the bytes of a kept answer, or its position in a file. */
   #repeatAnswer(request: number, answer: Uint8Array | number): Admission {
-    if (this.#unsent.isFull) return waitForAnswers;
+    if (this.#ports.unsentAnswers.isFull) return waitForAnswers;
     if (typeof answer === "number") {
       this.#answers.read(request, answer);
       return { kind: "join" };
     }
-    this.#unsent.add(answer.length);
+    this.#ports.unsentAnswers.add(answer.length);
     return { kind: "answer", outcome: decodeAnswer(answer) };
   }
 
@@ -254,10 +250,18 @@ export class ClientRequests {
     return { kind: "run", input };
   }
 
-  /** A key that cannot be read is never taken for a new one. */
+  /** A key that cannot be read is never taken for a new one, because an earlier request with it may have run. */
   #afterFailedRead(error: unknown): Admission {
     if (!(error instanceof MaceKenError)) throw error;
-    return { kind: "answer", outcome: { ok: false, error: this.#unreadable.reportFailure(error) } };
+    const { code, message, remedy, details } = error;
+    const { now } = this.#ports.clock;
+    if (now >= this.#noNoteBefore) {
+      this.#noNoteBefore = now + noteIntervalMs;
+      const text = `some idempotency keys cannot be read, so requests with them are refused: ${message}`;
+      this.#ports.note({ level: "error", code, message: text, fields: { remedy } });
+    }
+    const text = `the node cannot tell whether this Idempotency-Key was used before, and has not run the request again: ${message}`;
+    return failWith(new MaceKenError(code as ErrorCode, text, { remedy, details, certainlyDidNotRun: false }));
   }
 
   /** The entries of sorted files that the admission of the next `max` requests will read. */
@@ -333,10 +337,12 @@ function withSkipped({ args, skipped }: ExternalRequest): readonly unknown[] {
 }
 
 function refuseOtherUser(): Admission {
-  const error = new MaceKenError("MK_KEY_REUSED", "the login has changed since this call was made", {
-    remedy: "Log in as the user who made the call, and check whether it has run.",
-    certainlyDidNotRun: false,
-  });
+  const remedy = "Log in as the user who made the call, and check whether it has run.";
+  const message = "the login has changed since this call was made";
+  return failWith(new MaceKenError("MK_KEY_REUSED", message, { remedy, certainlyDidNotRun: false }));
+}
+
+function failWith(error: MaceKenError): Admission {
   return { kind: "answer", outcome: { ok: false, error } };
 }
 
@@ -345,7 +351,7 @@ function refuse(
   message: string,
   certainlyDidNotRun = true,
 ): Admission {
-  return { kind: "answer", outcome: { ok: false, error: new MaceKenError(code, message, { certainlyDidNotRun }) } };
+  return failWith(new MaceKenError(code, message, { certainlyDidNotRun }));
 }
 
 /**

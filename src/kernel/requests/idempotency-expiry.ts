@@ -3,23 +3,17 @@ import { expireOnDisk, oldestOnDiskAt } from "../../turn/sorted/idempotency-coun
 import { expireKeys, oldestKeyAt } from "../../turn/state/request-keys.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
-import type { KernelClock } from "../time/kernel-clock.ts";
 
 const intervalMs = 60_000;
 const expiredPerTurn = 10_000;
 
-export interface ExpiryPorts extends KernelContext {
-  readonly clock: KernelClock;
-  readonly queue: { addSystem(input: SystemInput): void };
-}
-
 export class IdempotencyExpiry {
-  readonly #ports: ExpiryPorts;
+  readonly #ports: KernelContext;
   #nextAt = 0;
   /** Nothing expires before this node time, so an idle node need not wake up every minute. */
   #firstExpiryAt = 0;
 
-  constructor(ports: ExpiryPorts) {
+  constructor(ports: KernelContext) {
     this.#ports = ports;
   }
 

@@ -7,7 +7,6 @@
 import { Queue } from "../../base/queue.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
 import type { KernelContext } from "../contract/kernel-context.ts";
-import type { KernelEffect } from "../contract/kernel-effect.ts";
 
 /** Smaller answers are not counted, because the memory guard's regular checks notice them in time (memory-use.ts). */
 const minBytes = 4 * 1024;
@@ -15,9 +14,7 @@ const minBytes = 4 * 1024;
 const copiesPerAnswer = 3;
 
 export interface UnsentAnswerPorts extends KernelContext {
-  readonly memory: KernelContext["memory"] & { makeRoom(bytes: number): void };
-  readonly queue: { resume(kind: "answers"): void };
-  emitWhenDurable(answer: Extract<KernelEffect, { kind: "answer" }>): void;
+  readonly queue: KernelContext["queue"] & { resume(kind: "answers"): void };
 }
 
 export class UnsentAnswers {

@@ -62,7 +62,7 @@ function idleRuns(files: Run, busy: ReadonlySet<number>): Run[] {
   return runs;
 }
 
-function sumOf(run: Run, field: "bytes" | "tombstones"): number {
+export function sumOf(run: Run, field: "bytes" | "tombstones"): number {
   return run.reduce((sum, file) => sum + file[field], 0);
 }
 

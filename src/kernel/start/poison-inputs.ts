@@ -23,6 +23,7 @@ import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
 import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { digestOfKey, fingerprintOf } from "../../turn/state/request-keys.ts";
+import { deathNote } from "../waiting/parking.ts";
 
 /** Sits between the kernel and its queue after a start, and decides which inputs may run. */
 export interface InputFilter {
@@ -44,7 +45,6 @@ export interface InputFilter {
 
 export interface PoisonInputPorts extends KernelContext {
   readonly queue: TurnQueue;
-  readonly ledger: RunLedger;
   readonly turns: {
     /** Writes a record that contains only this event. */
     noteRun(event: RunEvent): void;
@@ -244,3 +244,13 @@ function nameOf({ input, channel }: NextTurn): string | undefined {
 }
 
 const maxDescriptionLength = 200;
+
+/** At a start: returns whether the crash note blames an input or effect. If so, the ledger shows it as the last attempt. */
+export function countDeath(kernel: PoisonInputPorts): boolean {
+  const { ledger, options, limits } = kernel;
+  const found = ledger.ended ? undefined : options.crashNote?.found;
+  if (found === undefined) return false;
+  kernel.note(deathNote(found, ledger.deaths.get(found.input) ?? 0, limits.deathsBeforeParked));
+  if (ledger.attempt?.input !== found.input) kernel.turns.noteRun({ kind: "attempt", attempt: found });
+  return true;
+}

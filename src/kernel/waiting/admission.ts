@@ -11,8 +11,8 @@ import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { OwnerLoad } from "./owner-load.ts";
-import type { MemoryUse } from "./memory-use.ts";
 import { type OwnerTurn, Producers } from "./producers.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 /** This is not zero, because the backlog may be waiting for one of these turns. */
 const turnsPerAllowance = 5;
@@ -22,14 +22,8 @@ const maxHeavyOwners = 100;
 const timers = "#timers";
 const answers = "#answers";
 
-export interface AdmissionPorts {
+export interface AdmissionPorts extends QueueContext {
   readonly ownerLoad: OwnerLoad;
-  readonly memory: Pick<MemoryUse, "verdict">;
-  state(): NodeState;
-  now(): number;
-  /** The stored name of the service that an input is for, if that is known. */
-  receiverOf(input: TurnInput): string | undefined;
-  onlyReads(service: string, method: string): boolean;
 }
 
 interface Allowance {
@@ -42,6 +36,11 @@ interface Allowance {
 
 export class OwnerAdmission {
   readonly producers: Producers;
+  /**
+   * The timer for which a key has woken, or 0. It fires even if its key's work makes the owner heavy, because the key could otherwise wake
+   * and fall asleep for ever.
+   */
+  wokenTimer = 0;
   readonly #ports: AdmissionPorts;
   /** By owner. An allowance that is unused has no entry. */
   readonly #allowances = new Map<string, Allowance>();
@@ -49,8 +48,6 @@ export class OwnerAdmission {
   /** The turn that runs, if it is a heavy owner's. */
   #running: (OwnerTurn & { readonly freedMessages: number }) | undefined;
   #isRunningCharged = false;
-  /** The timer for which a key has woken, or 0. */
-  #wokenTimer = 0;
 
   constructor(ports: AdmissionPorts) {
     this.#ports = ports;
@@ -76,7 +73,7 @@ export class OwnerAdmission {
 
   admitsTimer(service: string, id: number): boolean {
     const { ownerLoad } = this.#ports;
-    if (id === this.#wokenTimer) return true;
+    if (id === this.wokenTimer) return true;
     if (!ownerLoad.isHeavy(service)) return !this.isShort || ownerLoad.heavyCount <= maxHeavyOwners;
     const owner = topOfName(service);
     if (this.isShort || this.#isUsedUp(owner, timers)) return false;
@@ -109,16 +106,6 @@ export class OwnerAdmission {
   #isUsedUp(owner: string, source: string): boolean {
     const allowance = this.#allowances.get(owner);
     return allowance !== undefined && allowance.usedTurns >= turnsPerAllowance && allowance.sources.has(source);
-  }
-
-  /** The timer fires even if its key's work makes the owner heavy. Otherwise the key could wake and fall asleep for ever. */
-  keyWokeFor(timer: number): void {
-    this.#wokenTimer = timer;
-  }
-
-  /** A periodic timer comes again under the same number, and is then another input. */
-  timerTaken(): void {
-    this.#wokenTimer = 0;
   }
 
   // ---- charging a turn

@@ -13,7 +13,6 @@ import type { TurnQueue } from "./turn-queue.ts";
 import { shiftOf } from "../../turn/sorted/sleeping-timers.ts";
 
 export interface KeeperPorts extends KernelContext {
-  readonly clock: KernelClock;
   readonly queue: TurnQueue;
 }
 

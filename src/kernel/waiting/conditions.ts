@@ -115,13 +115,10 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
   }
 
   #waitersOf(kind: ConditionKind, now: number): KindWaiters<W> {
-    let ofKind = this.#kinds.get(kind);
-    if (ofKind === undefined) {
+    return this.#kinds.getOrInsertComputed(kind, () => {
       const probeAt = now + (probeIntervalMs[kind] ?? Infinity);
-      ofKind = { kind, waiters: new Map(), sources: new Set(), topics: new LinkedMap(), rest: undefined, probeAt };
-      this.#kinds.set(kind, ofKind);
-    }
-    return ofKind;
+      return { kind, waiters: new Map(), sources: new Set(), topics: new LinkedMap(), rest: undefined, probeAt };
+    });
   }
 
   #resumeSources({ kind, sources, waiters }: KindWaiters<W>): void {

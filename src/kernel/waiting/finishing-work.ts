@@ -1,20 +1,18 @@
 /** While memory is so short that the node is paused, chooses the work that still runs because it is likely to free memory. */
 import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
-import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
+import type { EffectState } from "../../turn/state/node-state.ts";
 import type { Lane } from "./lanes.ts";
-import type { MemoryUse } from "./memory-use.ts";
 import type { OutcomeQueue } from "./outcome-queue.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { measureArguments } from "./pinned-bytes.ts";
 import { isRetryOfSleeper } from "../../turn/running/upkeep-messages.ts";
+import type { QueueContext } from "./queue-context.ts";
 
-export interface FinishingPorts {
-  readonly memory: MemoryUse;
+export interface FinishingPorts extends QueueContext {
   readonly ownerLoad: OwnerLoad;
   readonly outcomes: OutcomeQueue;
   readonly inboxes: { readyLane(): Lane | undefined };
   readonly laneOf: { readonly effect: Lane; readonly local: Lane };
-  state(): NodeState;
 }
 
 export class FinishingWork {

@@ -1,40 +1,28 @@
 /** The lanes of the peers' channels: turns the next message of an inbox into an input, or sets it aside behind one that has failed. */
 import { messageOf } from "../../base/error.ts";
-import { indexOfPart, type NodePart } from "../../base/part.ts";
+import { indexOfPart } from "../../base/part.ts";
 import { DecodeError } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
-import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import { messageInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { setAside } from "../../turn/work/set-aside.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { type Payload, readPayload } from "../../turn/state/payload.ts";
-import type { Note } from "../contract/kernel-effect.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
 import { isMismatch } from "../../turn/state/mismatches.ts";
-import type { MemoryUse } from "./memory-use.ts";
 import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import { isLeaving } from "../../turn/current/routes.ts";
 import { loseLeavingRequest } from "../../turn/work/kept-calls.ts";
+import type { QueueContext } from "./queue-context.ts";
 
-export interface InboxPorts {
-  readonly part: NodePart | undefined;
+export interface InboxPorts extends QueueContext {
   readonly lanes: Lanes;
   readonly aside: RetryLanes;
   /** During a shortage, requests of peers stay in the node's inboxes and, when those are full, in the peers' outboxes. */
   readonly ownerLoad: OwnerLoad;
-  readonly memory: MemoryUse;
-  readonly outboxes: Pick<OutboxWatch, "crowded">;
-  state(): NodeState;
   /** Whether all channels wait for older messages of the node to itself. */
   mustWait(): boolean;
-  /** Whether the readers of a global list wait for rows from this part. */
-  awaitsRows(part: number): boolean;
-  /** Whether memory is short, and held calls have to be retried before further ones are held. */
-  areResendsBehind(): boolean;
-  note(note: Note): void;
 }
 
 export class Inboxes {

@@ -4,26 +4,19 @@ import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import { drivesListPass } from "../../turn/running/upkeep-messages.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { OwnerAdmission } from "./admission.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { type MessageGate, MessageQueue, type MessageRoute } from "./message-queue.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 /** The age of a message is known to within this time. */
 const ageStepMs = 1_000;
 
-export interface LocalMessagePorts {
+export interface LocalMessagePorts extends QueueContext {
   readonly ownerLoad: OwnerLoad;
   readonly admission: OwnerAdmission;
   readonly aside: RetryLanes;
-  state(): NodeState;
-  now(): number;
-  /** The stored name of the service that an input is for, if that is known. */
-  receiverOf(input: TurnInput): string | undefined;
-  /** Whether something on this node waits for the outcome of this call. */
-  isWaitedFor(call: number): boolean;
   /** Moves the input to the end of its side lane. `name` says in notes where it comes from. */
   putAside(input: TurnInput, name: string): void;
   /** Called when the last message that a restore has put into the part is gone. */
@@ -31,8 +24,8 @@ export interface LocalMessagePorts {
 }
 
 export class LocalMessages {
+  readonly queue: MessageQueue;
   readonly #ports: LocalMessagePorts;
-  readonly #queue: MessageQueue;
   /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
   #lastInOrder = 0;
   /** For some of the waiting messages, in order: when they were sent, or when this process found them. */
@@ -53,11 +46,11 @@ export class LocalMessages {
       mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
     };
     this.#ports = ports;
-    this.#queue = new MessageQueue(gate);
+    this.queue = new MessageQueue(gate);
   }
 
   get isEmpty(): boolean {
-    return this.#queue.isEmpty && this.#overtaking === undefined;
+    return this.queue.isEmpty && this.#overtaking === undefined;
   }
 
   /** Queues the messages that a start has found. */
@@ -78,7 +71,7 @@ export class LocalMessages {
       const peer = isInherited ? undefined : keptFor(local.get(id)!);
       if (isInherited) this.#lastInOrder = Math.max(this.#lastInOrder, id);
       if (peer === undefined && id <= this.#lastInOrder && drivesListPass(local.get(id)!)) this.#rebuildId = id;
-      if (peer === undefined) this.#queue.add(id, this.#routeOf(id));
+      if (peer === undefined) this.queue.add(id, this.#routeOf(id));
       else this.#ports.putAside({ kind: "local", id }, peer);
     }
   }
@@ -127,22 +120,13 @@ export class LocalMessages {
   isUnderBackpressure(service: string): boolean {
     const { ownerLoad, admission } = this.#ports;
     if (!ownerLoad.holdsMessagesTo(service)) return false;
-    return this.#queue.hasMessageFor(service) || admission.producers.arePaused(topOfName(service));
-  }
-
-  /** Call it when an owner is no longer held back. */
-  ownerRelieved(): void {
-    this.#queue.searchAgain();
-  }
-
-  release(): void {
-    this.#queue.release();
+    return this.queue.hasMessageFor(service) || admission.producers.arePaused(topOfName(service));
   }
 
   peek(): TurnInput | undefined {
     const { aside } = this.#ports;
     const { local } = this.#ports.state();
-    for (let id = this.#queue.peek(); id !== undefined; id = this.#queue.peek()) {
+    for (let id = this.queue.peek(); id !== undefined; id = this.queue.peek()) {
       const input = { kind: "local", id } as const;
       // An upgrade may have turned some of these messages into dead letters.
       if (local.has(id)) {
@@ -166,19 +150,11 @@ export class LocalMessages {
   take(id: number): void {
     if (id === this.#rebuildId) {
       this.#rebuildId = undefined;
-      if (id !== this.#queue.firstInOrder) return;
+      if (id !== this.queue.firstInOrder) return;
     }
     const wasInherited = this.hasInherited;
-    this.#queue.shift();
+    this.queue.shift();
     if (wasInherited && !this.hasInherited) this.#ports.inheritedDone();
-  }
-
-  passTurns(choose: ChooseOwner): void {
-    this.#queue.passTurns(choose);
-  }
-
-  upcoming(): Iterable<number> {
-    return this.#queue.upcoming();
   }
 
   /**
@@ -186,7 +162,7 @@ export class LocalMessages {
    * wait for them (K4).
    */
   get hasInherited(): boolean {
-    return this.#isInherited(this.#queue.firstInOrder);
+    return this.#isInherited(this.queue.firstInOrder);
   }
 
   #isInherited(id: number | undefined): boolean {
@@ -210,7 +186,7 @@ export class LocalMessages {
   /** An undone turn moves its message to the end of the table, so a message that is being retried may be passed over. */
   get #oldestId(): number | undefined {
     const [first] = this.#ports.state().local.keys();
-    return first === undefined ? undefined : Math.min(first, this.#queue.firstInOrder ?? first);
+    return first === undefined ? undefined : Math.min(first, this.queue.firstInOrder ?? first);
   }
 
   /** When the oldest waiting message was sent, in node time; undefined if none waits. */

@@ -8,9 +8,7 @@
  */
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import type { Note } from "../contract/kernel-effect.ts";
-import type { KernelLimits } from "../contract/kernel-options.ts";
-import type { MemoryUse } from "./memory-use.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 /** While some owner is heavy, the bytes are counted at this interval. */
 const recountMs = 250;
@@ -30,13 +28,9 @@ export interface PinnedBytes {
   effects: number;
 }
 
-export interface OwnerLoadPorts {
-  readonly limits: Pick<KernelLimits, "pinnedBytes" | "backlogBytes">;
-  readonly memory: MemoryUse;
-  now(): number;
+export interface OwnerLoadPorts extends QueueContext {
   /** By owner. The owners with very little may be together under the empty name. */
   countPinned(): ReadonlyMap<string, PinnedBytes>;
-  note(note: Note): void;
   /** Called when inputs that were not admitted may be admitted now. */
   recounted(change: OwnerLoadChange): void;
 }

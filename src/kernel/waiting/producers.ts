@@ -10,9 +10,9 @@
 import { topOfName } from "../../base/service-key.ts";
 import { callOfInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
-import type { NodeState, ReplyState, RequestMessage } from "../../turn/state/node-state.ts";
+import type { ReplyState, RequestMessage } from "../../turn/state/node-state.ts";
 import type { OwnerLoad } from "./owner-load.ts";
-import { Producer } from "./producer.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 /**
  * A pause has a time limit, because the backlog may be waiting for a producer's turn. Each end of a pause lets more work in, so the limit
@@ -21,10 +21,8 @@ import { Producer } from "./producer.ts";
 const firstPauseMs = 60_000;
 const pauseGrowth = 4;
 
-export interface ProducerPorts {
+export interface ProducerPorts extends QueueContext {
   readonly ownerLoad: Pick<OwnerLoad, "isHeavy" | "hasManyEffects">;
-  state(): NodeState;
-  now(): number;
 }
 
 /** A turn of a heavy owner. */
@@ -106,7 +104,7 @@ export class Producers {
   }
 
   isAwaitedByLongChain(call: number): boolean {
-    return this.#chainOf(call)?.hasSentMany === true;
+    return (this.#chainOf(call)?.sentCount ?? 0) >= minProducedMessages;
   }
 
   #chainOf(call: number): Producer | undefined {
@@ -161,7 +159,7 @@ export class Producers {
         if (topOfName(service) === producer.owner) producer.countReturned(method);
     }
     if (own === undefined) return;
-    own.chain.countSent(requests.length + outputs.messages.length);
+    own.chain.sentCount += requests.length + outputs.messages.length;
     for (const reply of replies) this.#chains.set(reply, own.chain);
     this.#watchBacklog(own, requests, outputs.effectKeys);
   }
@@ -197,5 +195,45 @@ export class Producers {
     if (now < production.pausedUntil) return;
     production.pausedUntil = now + production.nextPauseMs;
     production.nextPauseMs *= pauseGrowth;
+  }
+}
+
+/** A handler that makes only a few calls is no producer, so it finishes. */
+const minProducedMessages = 16;
+/** The allowance of a heavy owner lets this many messages add work (admission.ts), so a slower source makes none pile up. */
+const admittedPerMs = 20 / 1_000;
+
+/** Counts the messages of one source of a heavy owner, to decide whether that source adds to the owner's backlog. */
+class Producer {
+  readonly owner: string;
+  sentCount = 0;
+  /** How many messages to the owner it has caused, by their method. */
+  readonly #returned = new Map<string, number>();
+  /** A leaky bucket of its messages to other parts and nodes, because nobody knows which of those come back. */
+  #remote = 0;
+  #remoteAt = 0;
+
+  constructor(owner: string) {
+    this.owner = owner;
+  }
+
+  countReturned(method: string): void {
+    this.#returned.set(method, (this.#returned.get(method) ?? 0) + 1);
+  }
+
+  countRemote(count: number, now: number): void {
+    this.#remote = this.#remoteLevel(now) + count;
+    this.#remoteAt = now;
+  }
+
+  /** `effectMethods`: the owner's methods that are known to add effects. */
+  addsToBacklog(effectMethods: ReadonlySet<string>, now: number): boolean {
+    let count = this.#remoteLevel(now);
+    for (const method of effectMethods) count += this.#returned.get(method) ?? 0;
+    return count >= minProducedMessages;
+  }
+
+  #remoteLevel(now: number): number {
+    return Math.max(0, this.#remote - (now - this.#remoteAt) * admittedPerMs);
   }
 }

@@ -12,27 +12,23 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
-import type { KernelLimits } from "../contract/kernel-options.ts";
 import { type ClientRequests, keyOf } from "../requests/client-requests.ts";
 import type { RequestQueue } from "../requests/request-queue.ts";
 import type { Condition } from "./conditions.ts";
 import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
 import { PostponedRequests, timeoutMsOf } from "./postponed-requests.ts";
 import type { NeedPorts } from "./work-on-disk.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 const yieldedRounds = 6;
 /** Yielding ends earlier if the rounds are busy. */
 const maxYieldMs = 10;
 
-export interface RequestLanePorts {
+export interface RequestLanePorts extends QueueContext {
   readonly requests: ClientRequests;
   readonly turns: NeedPorts;
-  readonly limits: KernelLimits;
   readonly watch: TurnWatch | undefined;
-  state(): NodeState;
-  now(): number;
   /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
   answer(request: number, outcome: Outcome<unknown>): void;
 }

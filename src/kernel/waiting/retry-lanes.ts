@@ -15,6 +15,7 @@ import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/
 import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { makeLane, type Lane, type LaneSize, type Lanes } from "./lanes.ts";
 import { LinkedMap } from "../../base/collections/linked-map.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 /**
  * An input that waits in a table of the state. Other inputs are not tried again, or first become a message of the node
@@ -30,16 +31,12 @@ const maxInputsAside = 10_000;
 /** Full lanes drain to this share of their limits. They would otherwise all be woken again for each message. */
 const drainedShare = 0.9;
 
-export interface RetryPorts {
+export interface RetryPorts extends QueueContext {
   readonly conditions: Lanes["conditions"];
-  state(): NodeState;
-  now(): number;
   /** The owner that has sent a message of the node to itself. Empty for all messages that keep one order. */
   senderOf(id: number): string;
   /** Called when a queue has no inputs left, so that the messages behind it may run. */
   emptied(lane: Lane): void;
-  /** The maximum size of the peers' messages that wait in retry lanes. */
-  readonly maxBytes: number;
 }
 
 interface SideQueue {
@@ -72,7 +69,7 @@ export class RetryLanes {
   }
 
   #isFilledTo(share: number): boolean {
-    return this.#length >= share * maxInputsAside || this.#bytes >= share * this.#ports.maxBytes;
+    return this.#length >= share * maxInputsAside || this.#bytes >= share * this.#ports.limits.inboxMemoryBytes;
   }
 
   /** Whether a peer's message at the head of this lane would stop a channel, or delay a call, if it waited for a backlog (admission.ts). */

@@ -10,7 +10,6 @@ import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import type { OwnerAdmission } from "./admission.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { needOfDue } from "./needs.ts";
@@ -18,6 +17,7 @@ import type { Linked } from "../../base/collections/linked-list.ts";
 import { Rotation } from "../../base/collections/rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "../../base/collections/timer-queue.ts";
 import type { WorkOnDisk } from "./work-on-disk.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes 2 to 4 µs. */
 const timersPerStep = 2_000;
@@ -29,6 +29,8 @@ const maxOwners = 10_000;
 const minWindow = 2;
 /** A window shrinks when it is this many times as large as its share. */
 const maxOvershare = 1.5;
+/** What the entry of a sleeping key's timer takes in the heap. */
+const sleepingTimerBytes = 160;
 
 /** Reads the timers of sleeping keys in order, from some entry on. */
 export interface TimerCursor {
@@ -42,18 +44,12 @@ export interface SleepingTimerSource {
   timersFrom(entry: string): TimerCursor;
 }
 
-export interface TimerPorts {
+export interface TimerPorts extends QueueContext {
   readonly ownerLoad: OwnerLoad;
   readonly admission: OwnerAdmission;
   readonly onDisk: Pick<WorkOnDisk, "isReadable">;
-  state(): NodeState;
-  now(): number;
-  /** Whether this step has used up its time, so that the network is served next. */
-  isStepLong(): boolean;
   /** Undefined in a kernel whose keys never sleep. */
   sleep(): SleepingTimerSource | undefined;
-  /** The stored name of the service that an input is for, if that is known. */
-  receiverOf(input: TurnInput): string | undefined;
   /** Whether the timer has failed or has to wait, and so is in a side lane. */
   isAside(id: number): boolean;
 }
@@ -95,9 +91,9 @@ export class TimerLane {
   readonly #starved = new Set<TimerOwner>();
   #refill: Refill | undefined;
 
-  constructor(ports: TimerPorts, maxAsleep: number) {
+  constructor(ports: TimerPorts) {
     this.#ports = ports;
-    this.#maxAsleep = maxAsleep;
+    this.#maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
   }
 
   /** When `peek` may next find an input, in node time. */
@@ -302,7 +298,16 @@ export class TimerLane {
     const name = topOfName(service);
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
-    const owner = newOwner(name);
+    const owner: TimerOwner = {
+      name,
+      due: new TimerQueue(),
+      asleepCount: 0,
+      trimmedLength: 0,
+      skipped: undefined,
+      lastSkipped: "",
+      previous: undefined,
+      next: undefined,
+    };
     this.#owners.add(owner);
     this.#owners.enqueue(owner);
     return owner;
@@ -399,19 +404,6 @@ export class TimerLane {
     owner.skipped = undefined;
     this.#endStarving(owner);
   }
-}
-
-function newOwner(name: string): TimerOwner {
-  return {
-    name,
-    due: new TimerQueue(),
-    asleepCount: 0,
-    trimmedLength: 0,
-    skipped: undefined,
-    lastSkipped: "",
-    previous: undefined,
-    next: undefined,
-  };
 }
 
 function inputFor(timer: DueEntry | SleepingTimer): TurnInput {

@@ -111,13 +111,13 @@ export class WaitingInputs {
     }
     const held = queue.ownerLoad.hasHeavyOwners ? "backlog" : "turn";
     const messages = state.local.size - aside.messages - aside.peerMessages;
-    yield { input: "messages", reason: this.#reasonOf(queue.laneOf("local"), held), count: messages };
+    yield { input: "messages", reason: this.#reasonOf(queue.laneOf.local, held), count: messages };
     const behind = queue.local.hasInherited ? "turn" : "postponed";
     const inChannel = queue.ownerLoad.shortageForAll === undefined ? behind : "memory";
     for (const { lane, count } of queue.inboxes.sizes())
       yield { input: "peerMessages", reason: this.#reasonOf(lane, inChannel), count };
-    yield* this.#waitsOfTimers(dueTimers, this.#reasonOf(queue.laneOf("timer"), held));
-    yield { input: "outcomes", reason: this.#reasonOf(queue.laneOf("effect")), count: queue.outcomes.length };
+    yield* this.#waitsOfTimers(dueTimers, this.#reasonOf(queue.laneOf.timer, held));
+    yield { input: "outcomes", reason: this.#reasonOf(queue.laneOf.effect), count: queue.outcomes.length };
     yield { input: "outcomes", reason: "memory", count: queue.outcomes.passedCount };
     yield { input: "deferred", reason: "guard", count: state.deferred.size - aside.deferred };
   }

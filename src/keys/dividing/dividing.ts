@@ -391,9 +391,7 @@ function loseLeaving(turn: ActiveTurn): void {
 }
 
 function pick<K, V>(table: ReadonlyMap<K, V> | undefined, isWanted: (value: V, key: K) => boolean): Map<K, V> {
-  const picked = new Map<K, V>();
-  for (const [key, value] of table ?? []) if (isWanted(value, key)) picked.set(key, value);
-  return picked;
+  return new Map(table?.entries().filter(([key, value]) => isWanted(value, key)));
 }
 
 function copyOfCounts<K, V extends object>(counts: ReadonlyMap<K, V>): Map<K, V> {

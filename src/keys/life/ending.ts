@@ -24,10 +24,9 @@ import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import type { KeyWork } from "../../turn/work/key-work.ts";
-import { markEffectsOfEnded } from "./last-effects.ts";
 import { type OpenAnswer, openAnswersAmong, waitingOriginOf } from "../../turn/work/open-answers.ts";
 import { serviceOfWork, serviceOfCall, reachableFrom } from "../../turn/work/key-of-work.ts";
-import { isHeldLetter } from "../../turn/work/letter-view.ts";
+import { isHeldLetter, unawaitedEffectOf } from "../../turn/work/letter-view.ts";
 import { isAwaited } from "../../async/wanted-outcomes.ts";
 
 /** At the end of the turn in which the key has ended, and of each turn that has changed its work since. */
@@ -65,7 +64,11 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   // What is left wakes no code, such as the timer that has lost a race, but would keep the service's data.
   for (const [id, timer] of work.timers.of(name)) if (serviceOfWork(state, timer) === service) state.timers.delete(id);
   for (const [call, reply] of work.calls.of(name)) if (serviceOfWork(state, reply) === service) turn.dropReply(call);
-  markEffectsOfEnded(work, name);
+  // Its effects stay with its name, and must not be taken for last effects (erasing.ts) at the next start.
+  const running = work.effects.of(name).map(([, effect]) => effect);
+  const failed = work.dead.of(name).map(([, letter]) => unawaitedEffectOf(letter));
+  for (const effect of [...running, ...failed])
+    if (effect !== undefined && effect.isLast === undefined) touch(effect).isLast = false;
   state.ended?.delete(service);
 }
 
@@ -99,7 +102,8 @@ export function addEndedKey(state: NodeState, service: object, name: string, has
 /** The replies for which the key waits, and which only the key itself could give. They do not keep it going. */
 function callsToItself(state: NodeState, work: KeyWork, name: string, service: object): ReadonlySet<ReplyState> {
   const replies = work.calls.of(name).map(([, reply]) => reply);
-  const candidates = replies.filter((reply) => isLocalCall(reply) && serviceOfWork(state, reply) === service);
+  const local = replies.filter((reply) => reply.node === "" && !(reply instanceof EventState));
+  const candidates = local.filter((reply) => serviceOfWork(state, reply) === service);
   if (candidates.length === 0) return new Set();
   const received = new Set<number>();
   for (const object of work.objectsOf(name, service)) {
@@ -112,10 +116,6 @@ function callsToItself(state: NodeState, work: KeyWork, name: string, service: o
       received.add(from.call);
   }
   return new Set(candidates.filter(({ call }) => received.has(call)));
-}
-
-function isLocalCall(reply: ReplyState): boolean {
-  return reply.node === "" && !(reply instanceof EventState);
 }
 
 /** Whether an input will come that runs code of the key. */

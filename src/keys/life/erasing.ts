@@ -40,13 +40,13 @@ import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import { YieldedValues } from "../../turn/state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { isRetriedRequest, senderWithin } from "../../turn/work/key-work.ts";
-import { markLastEffects } from "./last-effects.ts";
 import { openAnswersAmong } from "../../turn/work/open-answers.ts";
 import { requireRestorable, restoreKey } from "../sleep/waking.ts";
 import { mayHaveWork } from "../sleep/sleeper-work.ts";
 import { keyOfInput, serviceOfInput } from "../../turn/work/key-of-work.ts";
 import { hasWaitingCaller, sendOutcome } from "../../turn/current/answers.ts";
 import { eraseHistories } from "./history-trimming.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
 const objectsPerEntry = 4;
@@ -288,10 +288,22 @@ class KeyErasure {
     outputs.abandonedKeys = appended(outputs.abandonedKeys, effect.key);
   }
 
+  /**
+   * The *last effects* of a key are those that its erasing turn asks for, such as deleting its files elsewhere. From then on they belong to no
+   * key, and neither do their dead letters. So no later erasure finds them, whether of the key's owner or of a new key with the same name.
+   */
+  #markLastEffects(): void {
+    // The effects of this turn are not stored yet, but neither are those of a key that has slept.
+    const unstored = this.#indexes.work.effects.of(this.#name).filter(([, effect]) => !isPersistent(effect));
+    if (unstored.length === 0) return;
+    const ofTurn = new Set(this.#turn.sends.effects.map(({ state }) => state));
+    for (const [, effect] of unstored) if (ofTurn.has(effect)) effect.isLast = true;
+  }
+
   #abortEffects(): void {
     const { outputs } = this.#turn;
     const { work } = this.#indexes;
-    markLastEffects(work, this.#name, this.#turn.sends.effects);
+    this.#markLastEffects();
     const earlier = work.effects.of(this.#name);
     for (const [key, { call }] of this.#counted(earlier).sort(([, a], [, b]) => a.call - b.call)) {
       this.#state.effects.delete(key);

@@ -8,9 +8,7 @@ import { waitForDisk } from "../../turn/running/needs.ts";
 import { workTag } from "../../turn/sorted/sleeper-format.ts";
 import type { OnDamage, SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { promiseOfEvent } from "../../turn/state/waiting-calls.ts";
-import type { KeyIndexes } from "./key-indexes.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Sleepers } from "../../turn/sorted/sleepers.ts";
+import type { KeyIndexes, KeySource } from "./key-indexes.ts";
 
 const keptTurns = { first: 100, last: 10_000 } as const;
 const entriesPerBatch = 1_000;
@@ -42,12 +40,6 @@ export function eraseHistories(turn: ActiveTurn, indexes: KeyIndexes, root: stri
   return true;
 }
 
-interface TrimmedNode {
-  readonly state: NodeState;
-  readonly keyIndexes: KeyIndexes | undefined;
-  readonly sleepers: Sleepers;
-}
-
 export interface TrimBatch {
   /** The keys of the entries to delete. */
   readonly deleted: string[];
@@ -61,7 +53,7 @@ export interface TrimBatch {
  * Between turns: looks at the first histories of a range. A history has expired if its last turn was before
  * `expiredBefore`, and its key has no waiting work. Errors: those of the disk.
  */
-export function planTrimming(node: TrimmedNode, range: KeyRange, expiredBefore: number, damaged: OnDamage): TrimBatch {
+export function planTrimming(node: KeySource, range: KeyRange, expiredBefore: number, damaged: OnDamage): TrimBatch {
   const { store } = node.sleepers;
   const entries = firstEntryKeys(store, range, entriesPerBatch, damaged);
   const histories = Map.groupBy(entries, (entry) => nameInHistoryKey(entry));
@@ -101,7 +93,7 @@ function firstEntryKeys(store: SortedStore, range: KeyRange, limit: number, dama
   return takeFirst(store.scan({ ...range, borrowsValues: true }, damaged), limit).map(([key]) => key);
 }
 
-function hasWaitingWork({ state, keyIndexes, sleepers }: TrimmedNode, name: string): boolean {
+function hasWaitingWork({ state, keyIndexes, sleepers }: KeySource, name: string): boolean {
   if (keyIndexes === undefined) return false;
   const { work } = keyIndexes;
   if (work.hasLeftovers(name) || work.timers.has(name) || work.suspended.has(name)) return true;

@@ -16,6 +16,13 @@ import { ListPass } from "../pass/list-pass.ts";
 import { SleeperUpgrades } from "../pass/sleeper-upgrades.ts";
 import { Visits } from "../sleep/visits.ts";
 
+/** What is needed to read keys between turns. The executor has all of it. */
+export interface KeySource {
+  readonly state: NodeState;
+  readonly keyIndexes: KeyIndexes | undefined;
+  readonly sleepers: Sleepers;
+}
+
 export class KeyIndexes {
   readonly kinds: Kinds;
   /** Of the keys that are awake. */

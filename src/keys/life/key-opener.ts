@@ -19,7 +19,7 @@ import type { EnteredKey, KeyCopy } from "../../turn/current/entered-keys.ts";
 import { mustWait, waitForDisk } from "../../turn/running/needs.ts";
 import { makeCopy } from "../sleep/key-copies.ts";
 import { hasWork } from "../sleep/visits.ts";
-import { adoptKey, adoptSleeper, finishWaking, wakeKey, type WakingPorts } from "../sleep/waking.ts";
+import { adoptKey, adoptSleeper, finishWaking, type WakingPorts } from "../sleep/waking.ts";
 import { describeFailure } from "../sleep/woken-upgrade.ts";
 import { type Sleeper, sleeperTag } from "../../turn/sorted/sleeper-format.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
@@ -99,7 +99,7 @@ export class KeyOpener {
     return copy !== undefined && isLive ? cache.add(copy) : copy;
   }
 
-  /** In a turn that runs no handler: moves a sleeper into the heap. A cached key keeps its objects. */
+  /** Moves a sleeper into the heap. A cached key keeps its objects. No handler may run in the turn, because the barrier ignores the objects of any other. */
   wake(turn: ActiveTurn, name: string): void {
     const { sleepers } = this.#ports;
     if (turn.state.keyed!.has(name)) return;
@@ -107,7 +107,7 @@ export class KeyOpener {
     const sleeper = cached?.sleeper ?? sleepers.find(name);
     if (sleeper === undefined) return;
     turn.ports.watch?.begins(name, "waking");
-    if (cached === undefined) return wakeKey(turn, this.#ports, sleeper);
+    if (cached === undefined) return finishWaking(turn, sleepers, adoptSleeper(turn, this.#ports, sleeper, true));
     const key = turn.entered.addCopy(cached, true);
     turn.entered.noteLoaded(key, false);
     this.adopt(turn, key);

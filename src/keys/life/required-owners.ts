@@ -10,6 +10,7 @@ import { requireEntry } from "../../service/message-table.ts";
 import { LiveRead, topics } from "../../turn/state/live-reads.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
+import type { EnteredKey } from "../../turn/current/entered-keys.ts";
 
 /** Undefined if the key is neither awake nor entered. The caller of a direct call may have made the owner in this turn, or have ended it. */
 function existsInTurn({ state, entered }: ActiveTurn, name: string): boolean | undefined {
@@ -25,12 +26,9 @@ export function hasKeysBelow(turn: ActiveTurn, { kinds, allNames }: KeyIndexes, 
   // A call may outlive its key, whose name may have a new owner by now.
   const isLeaving = turn.state.ended?.has(service) === true || turn.entered.isErasing(owner, kinds);
   if (below.length === 0 || isLeaving) return false;
-  if (
-    turn.entered.all.some(
-      ({ name, fate }) => fate === "kept" && name !== undefined && name !== owner && kinds.ownerOf(name) === owner,
-    )
-  )
-    return true;
+  const isKeptBelow = ({ name, fate }: EnteredKey): boolean =>
+    fate === "kept" && name !== undefined && name !== owner && kinds.ownerOf(name) === owner;
+  if (turn.entered.all.some(isKeptBelow)) return true;
   for (const kind of below)
     for (const name of allNames.withPrefix(kind, prefixBelow(kind, key!.params[0]!)))
       if (existsInTurn(turn, name) !== false) return true;

@@ -17,7 +17,7 @@ import {
   rowsOfKey,
   stillHasRows,
 } from "../../lists/rows/sleeper-rows.ts";
-import { type ActiveTurn, activeTurn } from "../../turn/running/active-turn.ts";
+import { activeTurn } from "../../turn/running/active-turn.ts";
 import type { WaitingReplies } from "../../turn/running/waiting-replies.ts";
 import { codeTagsOf } from "../../turn/sorted/code-tags.ts";
 import {
@@ -38,11 +38,7 @@ import { maxBatch, type SortedBatch } from "../../turn/sorted/write-buffer.ts";
 import { erasureOf } from "../../turn/state/erasures.ts";
 import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
-import type { KeyWork } from "../../turn/work/key-work.ts";
 import { isHeldLetter } from "../../turn/work/letter-view.ts";
-import type { RecentKeys } from "./recent-keys.ts";
-import type { Sleepers } from "../../turn/sorted/sleepers.ts";
-import type { Kinds } from "../../service/kinds.ts";
 import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "../../turn/work/open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
 import { heldFramesOf, leaveStubs, type Letters, lettersToSleep, stubOf } from "./sleeping-letters.ts";
@@ -52,6 +48,7 @@ import { isPathName } from "../../base/service-key.ts";
 import { packStub, stubIdsIn } from "../../turn/sorted/letter-entries.ts";
 import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
 import { mismatchOf } from "../../turn/state/letter-inputs.ts";
+import type { SleepIndexes } from "./visits.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -78,14 +75,6 @@ export interface StuckKeys {
 /** For warnings about keys that cannot sleep. */
 export const sharingRemedy =
   "Sleeping keys can share data, up to 100,000 objects in a node, but no services, timers, promises, replies or ArrayBuffers. Keep a ref or a copy instead, or declare the kind with { sleep: false }.";
-
-/** What a sweep needs of the indexes of keys (life/key-indexes.ts). */
-interface SweptIndexes {
-  readonly kinds: Kinds;
-  readonly work: KeyWork;
-  readonly recent: RecentKeys;
-  readonly sleepers: Sleepers;
-}
 
 export interface SleepPlan {
   /** The most recently used keys stay awake as long as they fit into this. */
@@ -141,11 +130,6 @@ interface PackedKey extends Candidate {
   readonly requests: readonly PackedRequest[];
 }
 
-function effectFallsAsleep({ state, outputs }: ActiveTurn, { key }: EffectState): void {
-  state.effects.delete(key);
-  outputs.sleptEffects = appended(outputs.sleptEffects, key);
-}
-
 export class FallingAsleep {
   /** The memory of the keys that may sleep and are awake, as far as they were measured. */
   awakeBytes = 0;
@@ -160,7 +144,7 @@ export class FallingAsleep {
   #dueBytes = 0;
   readonly #heap: Heap;
   readonly #state: NodeState;
-  readonly #indexes: SweptIndexes;
+  readonly #indexes: SleepIndexes;
   readonly #replies: WaitingReplies;
   readonly #plan: SleepPlan;
   readonly #sharing: SharingCheck;
@@ -168,7 +152,7 @@ export class FallingAsleep {
   readonly #image = new Writer(4096);
   #sliceEnd = sliceWork;
 
-  constructor(heap: Heap, indexes: SweptIndexes, replies: WaitingReplies, plan: SleepPlan) {
+  constructor(heap: Heap, indexes: SleepIndexes, replies: WaitingReplies, plan: SleepPlan) {
     const state = heap.root as NodeState;
     this.#heap = heap;
     this.#state = state;
@@ -425,7 +409,10 @@ export class FallingAsleep {
       for (const root of roots) {
         if (root instanceof TimerState) state.timers.delete(root.id);
         else if (root instanceof SuspendedCall) state.suspended!.delete(root);
-        else if (root instanceof EffectState) effectFallsAsleep(turn, root);
+        else if (root instanceof EffectState) {
+          state.effects.delete(root.key);
+          turn.outputs.sleptEffects = appended(turn.outputs.sleptEffects, root.key);
+        }
       }
       for (const object of objects) if (object instanceof ReplyState) turn.dropReply(object.call);
     }
@@ -463,7 +450,7 @@ export class FallingAsleep {
 }
 
 /** Whether the key has an effect or a timer that waits. An owner with many such keys should begin no more work. */
-export function isPinned({ work }: SweptIndexes, name: string, plan: Pick<SleepPlan, "isTimerAside">): boolean {
+export function isPinned({ work }: SleepIndexes, name: string, plan: Pick<SleepPlan, "isTimerAside">): boolean {
   if (work.effects.has(name)) return true;
   return work.timers.of(name).some(([id]) => plan.isTimerAside(id));
 }

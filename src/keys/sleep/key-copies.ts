@@ -7,15 +7,17 @@ import type { Sleepers } from "../../turn/sorted/sleepers.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { noteKeyed } from "../../turn/state/service-table.ts";
 import type { WakingPorts } from "./waking.ts";
-import { completeKey, upgradeCopy } from "./woken-upgrade.ts";
+import { completeKey, needsCode } from "./woken-upgrade.ts";
 import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 
 /** Undefined if the key has to wake, because an upgrade has to run code for it. */
 export function makeCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): KeyCopy | undefined {
   if (awaitsUpgrade(state, sleeper)) return undefined;
   const subgraph = ports.sleepers.load(sleeper, { decodes: true });
-  const upgraded = upgradeCopy(state, ports, sleeper, subgraph);
-  return upgraded && completeCopy(sleeper, upgraded);
+  const outdated = ports.sleepers.findOutdated(sleeper, subgraph);
+  if (needsCode(state, sleeper, subgraph, outdated)) return undefined;
+  outdated?.bringUpToDate();
+  return completeCopy(sleeper, outdated ? ports.sleepers.subgraphs.withGiven(subgraph, outdated) : subgraph);
 }
 
 /** Also copies a key that an upgrade has yet to wake. It has its new fields, but `upgraded` has not run. */

@@ -26,21 +26,14 @@ export function callsOfKey(
   name: string,
 ): { readonly token: string; readonly waiting: WaitingCall }[] {
   const service = state.keyed?.get(name);
-  const calls: { hash: string; waiting: WaitingCall }[] = [];
-  const counts = new Map<string, number>();
-  for (const waiting of waitingCalls(state, awaitedEvents(state, name))) {
-    const { promise, call } = waiting;
-    const isOwn =
-      call === undefined ? serviceOfCall(state, promise) === service : splitHandler(call.what).service === name;
-    if (!isOwn || service === undefined) continue;
-    const hash = hashOf(waiting);
-    calls.push({ hash, waiting });
-    counts.set(hash, (counts.get(hash) ?? 0) + 1);
-  }
-  return calls.map(({ hash, waiting }) => ({
-    token: counts.get(hash) === 1 ? hash : longTokenOf(waiting),
-    waiting,
-  }));
+  if (service === undefined) return [];
+  const isOwn = ({ promise, call }: WaitingCall): boolean =>
+    call === undefined ? serviceOfCall(state, promise) === service : splitHandler(call.what).service === name;
+  const own = [...waitingCalls(state, awaitedEvents(state, name))].filter(isOwn);
+  const calls = own.map((waiting) => ({ token: hashOf(waiting), waiting }));
+  for (const similar of Map.groupBy(calls, ({ token }) => token).values())
+    if (similar.length > 1) for (const call of similar) call.token = longTokenOf(call.waiting);
+  return calls;
 }
 
 /** A token stays valid when other calls of the key begin or end. */

@@ -39,8 +39,8 @@ const bytesPerVisit = 400;
  */
 const birthsInHeap = 2;
 
-/** What visits need of the indexes of keys (life/key-indexes.ts). */
-interface VisitedIndexes {
+/** What visits and sweeps need of the indexes of keys (life/key-indexes.ts). */
+export interface SleepIndexes {
   readonly kinds: Kinds;
   readonly work: KeyWork;
   readonly sleepers: Sleepers;
@@ -51,7 +51,7 @@ interface VisitedIndexes {
 export class Visits {
   /** How many visits of this process have left their key out of the heap, how many keys have woken in the turn of a handler, and how many were born into the cache. */
   readonly counts = { stored: 0, woken: 0, born: 0 };
-  readonly #indexes: VisitedIndexes;
+  readonly #indexes: SleepIndexes;
   readonly #sleepers: Sleepers;
   readonly #images: CopyImageWriter;
   /** For the pass that upgrades sleepers. */
@@ -59,7 +59,7 @@ export class Visits {
   /** How many new keys of each kind have entered the heap since the budget was first full. */
   readonly #heapBirths = new WeakMap<KindDefinition, number>();
 
-  constructor(heap: Heap, indexes: VisitedIndexes) {
+  constructor(heap: Heap, indexes: SleepIndexes) {
     this.#indexes = indexes;
     this.#sleepers = indexes.sleepers;
     this.#images = new CopyImageWriter(heap);
@@ -79,7 +79,10 @@ export class Visits {
     const { store } = this.#sleepers;
     let roomBytes: number | undefined;
     for (const key of turn.entered.all) {
-      if (isWrittenFromOutside(key)) this.#adoptWritten(turn, key);
+      if (isWrittenFromOutside(key)) {
+        key.noteChange();
+        this.#adopt(turn, key);
+      }
       const isBirth = key.isNew && this.#indexes.cache.hasOverflowed;
       if (key.state === "awake" ? !isBirth : key.state === "asleep" && !key.mayHaveChanged) continue;
       roomBytes ??= startsWork(turn) ? 0 : store.bufferRoomBytes;
@@ -89,11 +92,6 @@ export class Visits {
     }
   }
 
-  #adoptWritten(turn: ActiveTurn, key: EnteredKey): void {
-    key.noteChange();
-    adoptKey(turn, { sleepers: this.#sleepers, hasDeferred: () => false }, key);
-  }
-
   #settleCopy(turn: ActiveTurn, key: EnteredKey, hasRoom: boolean): void {
     const copy = key.copy!;
     const { name, sleeper, subgraph } = copy;
@@ -101,7 +99,10 @@ export class Visits {
     const mayStay = hasRoom && key.state === "asleep" && this.#indexes.cache.peek(name)!.loggedBytes < maxLoggedBytes;
     const image = mayStay ? this.#images.write(subgraph.roots, maxImageBytes) : undefined;
     if (image !== undefined && keepsTags(copy, image.shapes)) this.#visit(turn, key, image);
-    else this.#wake(turn, key);
+    else {
+      this.#adopt(turn, key);
+      finishWaking(turn, this.#sleepers, key);
+    }
     // The earlier image of a key that shares objects could not be read after the turn.
     if (sleeper.tags.some(isSharedTag)) return;
     const earlier = encodeEarlierImage(name, sleeper.image, key.visit?.image.bytes);
@@ -139,10 +140,8 @@ export class Visits {
     key.sleepOnWith(image);
   }
 
-  #wake(turn: ActiveTurn, key: EnteredKey): void {
-    const sleepers = this.#sleepers;
-    if (key.state === "asleep") adoptKey(turn, { sleepers, hasDeferred: () => false }, key);
-    finishWaking(turn, sleepers, key);
+  #adopt(turn: ActiveTurn, key: EnteredKey): void {
+    if (key.state === "asleep") adoptKey(turn, { sleepers: this.#sleepers, hasDeferred: () => false }, key);
   }
 
   /** When the rows of a key that sleeps on are written: writes its entry. The idempotency key of the request goes with it. */
@@ -223,7 +222,7 @@ export function hasWork({ sleeper, subgraph }: KeyCopy): boolean {
 }
 
 /** A rebuild relies on the rows in the heap. */
-function hasRebuild({ lists }: NodeState): boolean {
+export function hasRebuild({ lists }: NodeState): boolean {
   for (const { rebuild } of lists?.values() ?? []) if (rebuild !== undefined) return true;
   return false;
 }

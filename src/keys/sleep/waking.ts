@@ -36,11 +36,6 @@ export interface WakingPorts {
   hasDeferred(name: string): boolean;
 }
 
-/** Does both halves. The key's handlers must not run in this turn, because the barrier ignores its objects. */
-export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): void {
-  finishWaking(turn, ports.sleepers, adoptSleeper(turn, ports, sleeper, true));
-}
-
 /** Loads, adopts and upgrades a sleeper. */
 export function adoptSleeper(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, isOwn: boolean): EnteredKey {
   const { entered } = turn;
@@ -110,19 +105,16 @@ export function restoreKey(
   return subgraph;
 }
 
-function addToTables(state: NodeState, { heap, store }: Sleepers, sleeper: Sleeper, subgraph: StoredSubgraph): void {
-  state.keyed!.set(sleeper.name, subgraph.roots[0]!);
-  restoreUnfinished(state, store, sleeper.entries);
-  restoreWork(state, heap, sleeper, subgraph);
-}
-
 function leaveFiles(state: NodeState, sleepers: Sleepers, sleeper: Sleeper): void {
   sleepers.remove(sleeper);
   rowsWake(state, sleepers.store, sleeper.name, sleeper.rows);
 }
 
-function restoreWork(state: NodeState, heap: Heap, sleeper: Sleeper, { roots, objects }: StoredSubgraph): void {
+function addToTables(state: NodeState, { heap, store }: Sleepers, sleeper: Sleeper, subgraph: StoredSubgraph): void {
+  const { roots, objects } = subgraph;
   const service = roots[0]!;
+  state.keyed!.set(sleeper.name, service);
+  restoreUnfinished(state, store, sleeper.entries);
   const adopt = (promise: unknown): void => {
     // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
     if (promise instanceof DurablePromise && promise.owner === undefined) promise.owner = service;

@@ -30,21 +30,8 @@ import { reachableFrom } from "../../turn/work/key-of-work.ts";
 import { heldFramesOf } from "./sleeping-letters.ts";
 import { markHistoryGap } from "../../turn/sorted/history-entries.ts";
 
-/** Returns the copy of a key with its new fields. Returns undefined, and does nothing, if only waking can upgrade the key. */
-export function upgradeCopy(
-  state: NodeState,
-  { sleepers }: WakingPorts,
-  sleeper: Sleeper,
-  subgraph: StoredSubgraph,
-): StoredSubgraph | undefined {
-  const outdated = sleepers.findOutdated(sleeper, subgraph);
-  if (needsCode(state, sleeper, subgraph, outdated)) return undefined;
-  if (outdated === undefined) return subgraph;
-  outdated.bringUpToDate();
-  return sleepers.subgraphs.withGiven(subgraph, outdated);
-}
-
-function needsCode(
+/** Whether only waking can upgrade the key. */
+export function needsCode(
   state: NodeState,
   sleeper: Sleeper,
   { shapes }: StoredSubgraph,

@@ -6,8 +6,8 @@ import type { Kinds } from "../../service/kinds.ts";
 import { allRowEntries } from "../../lists/rows/row-entries.ts";
 import { afterAllTimers, allCalls, decodeTexts } from "../../turn/sorted/sleeper-format.ts";
 import { isUnreadable } from "../sleep/stored-upkeep.ts";
-import type { KeySource } from "./key-source.ts";
 import { findsKeyOfRow } from "./row-pages.ts";
+import type { KeySource } from "../life/key-indexes.ts";
 
 /** A scan must not outlast a merge, so it begins again after this many entries. */
 const pageEntries = 200;

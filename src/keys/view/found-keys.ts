@@ -8,11 +8,11 @@ import { type Sleeper, workTag, lettersOfSleeper } from "../../turn/sorted/sleep
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { noteKeyed } from "../../turn/state/service-table.ts";
 import { nameOfLetter, serviceOfWork, keyOfWork, reachableFrom, type Work } from "../../turn/work/key-of-work.ts";
-import type { KeySource } from "./key-source.ts";
 import type { FoundKey, FoundSleeper, KeyContent, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
 import { ExclusiveLock } from "../../turn/running/exclusive.ts";
 import type { KeyWork } from "../../turn/work/key-work.ts";
 import type { Kinds } from "../../service/kinds.ts";
+import type { KeySource } from "../life/key-indexes.ts";
 
 export class AwakeKey implements FoundKey {
   readonly name: string;
@@ -36,10 +36,6 @@ export class AwakeKey implements FoundKey {
   readService(): object {
     return this.#service;
   }
-}
-
-export function* awakeKeys(state: NodeState, names: readonly string[]): Generator<FoundKey, void> {
-  for (const name of names) yield new AwakeKey(state, name, state.keyed!.get(name)!);
 }
 
 const noEntries = new Map<never, never>();
@@ -166,7 +162,5 @@ export function findWaitingWork(state: NodeState, kinds: Kinds, name: string, in
 }
 
 function only<K, V>(table: ReadonlyMap<K, V>, isOwn: (value: V) => boolean): Map<K, V> {
-  const own = new Map<K, V>();
-  for (const [key, value] of table) if (isOwn(value)) own.set(key, value);
-  return own;
+  return new Map(table.entries().filter(([, value]) => isOwn(value)));
 }

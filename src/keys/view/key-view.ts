@@ -7,7 +7,7 @@ import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
 import type { FieldFilter } from "../../heap/loading/subgraph-reader.ts";
 import { type KindDefinition, Kinds } from "../../service/kinds.ts";
-import type { KeyIndexes } from "../life/key-indexes.ts";
+import type { KeyIndexes, KeySource } from "../life/key-indexes.ts";
 import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";
 import { spacesOf } from "../../turn/sorted/all-key-names.ts";
 import { sleeperTag, spaceOf, type workTag } from "../../turn/sorted/sleeper-format.ts";
@@ -16,9 +16,8 @@ import type { NodeState, DeadLetter } from "../../turn/state/node-state.ts";
 import type { WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { DamageView } from "./damage-view.ts";
 import { mergeSorted } from "../../turn/state/sorted-texts.ts";
-import { AwakeKey, awakeKeys, SleepingKey, workOfKey, findWaitingWork, type WaitingWork } from "./found-keys.ts";
-import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
-import { firstNames } from "./name-pages.ts";
+import { AwakeKey, SleepingKey, workOfKey, findWaitingWork, type WaitingWork } from "./found-keys.ts";
+import { firstNames, type NameQuery, type ViewPage } from "./name-pages.ts";
 import { countStoredRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
@@ -190,15 +189,12 @@ export class KeyView {
     for (const name of state.keyed?.keys() ?? [])
       if (name.startsWith(prefix) && kinds.keyOf(name)?.kind === kind) awake.push(name);
     const sources: Iterable<FoundKey>[] = [
-      awakeKeys(state, awake.sort()),
+      Iterator.from(awake.sort()).map((name) => new AwakeKey(state, name, state.keyed!.get(name)!)),
       ...(kind === undefined ? [""] : spacesOf(kind)).map((space) => this.asleep.withPrefix(space, prefix)),
     ];
     const found = sources.reduce((all, keys) => mergeSorted(keys, all));
-    return this.hasErasures ? this.#withoutErased(kinds, found) : found;
-  }
-
-  *#withoutErased(kinds: Kinds, keys: Iterable<FoundKey>): Generator<FoundKey, void> {
-    for (const key of keys) if (erasureOf(this.#source.state, kinds, key.name) === undefined) yield key;
+    if (!this.hasErasures) return found;
+    return Iterator.from(found).filter(({ name }) => erasureOf(state, kinds, name) === undefined);
   }
 
   read(name: string, options?: KeyReadOptions): KeyContent | undefined {

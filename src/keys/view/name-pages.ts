@@ -6,7 +6,7 @@ import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { spacesOf } from "../../turn/sorted/all-key-names.ts";
 import type { KeyNames } from "../../turn/state/key-names.ts";
-import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
+import type { KeySource } from "../life/key-indexes.ts";
 
 export async function firstNames(
   { state, sleepers }: KeySource,
@@ -52,4 +52,21 @@ export async function firstNames(
   // The scan sees a key twice if it has ended and was made again, or has woken, in the meantime.
   const names = [...new Set(found.first)];
   return { items: names.slice(0, limit), more: found.count > limit };
+}
+
+export interface NameQuery {
+  /** The keys of the kinds with these names whose stored names begin with `prefix`. */
+  readonly ranges: readonly { readonly kind: string; readonly prefix: string }[];
+  /** Adds the stored keys that have no kind. */
+  readonly hasUnnamed?: boolean;
+  /** Adds the key with this name, if it exists. */
+  readonly name?: string;
+  /** The last name of the previous page. */
+  readonly after?: string;
+  readonly limit: number;
+}
+
+export interface ViewPage<T> {
+  readonly items: readonly T[];
+  readonly more: boolean;
 }

@@ -29,7 +29,8 @@ import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { StoredList } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
-import type { KeySource, ViewPage } from "./key-source.ts";
+import type { KeySource } from "../life/key-indexes.ts";
+import type { ViewPage } from "./name-pages.ts";
 
 const searchBatchRows = 256;
 

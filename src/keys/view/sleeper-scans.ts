@@ -26,8 +26,8 @@ import {
 import { SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
 import type { SortedFailures } from "../../turn/sorted/sorted-failures.ts";
 import { SleepingKey } from "./found-keys.ts";
-import type { KeySource } from "./key-source.ts";
 import type { FoundSleeper, WorkSort } from "./key-view.ts";
+import type { KeySource } from "../life/key-indexes.ts";
 
 export class SleeperScans {
   readonly #source: KeySource;
@@ -84,18 +84,11 @@ export class SleeperScans {
   }
 
   *#inRange(whole: KeyRange, after: string): Generator<FoundSleeper, void> {
-    const { state, sleepers } = this.#source;
-    let last = after;
-    let files: unknown;
-    while (state.sleep !== undefined && files !== state.sorted!.files) {
-      files = state.sorted!.files;
-      const range = last === "" ? whole : { ...whole, from: `${sleeperKey(last)}\0` };
-      for (const [key, bytes] of sleepers.store.scan(range)) {
-        last = nameInSleeperKey(key);
-        yield new SleepingKey(this.#source, new LazySleeper(last, bytes));
-        if (files !== state.sorted!.files) break;
-      }
-    }
+    const { store } = this.#source.sleepers;
+    const scan = (from: string) =>
+      Iterator.from(store.scan({ ...whole, from })).map(([entry, bytes]) => ({ entry, bytes }));
+    for (const { entry, bytes } of this.#acrossMerges(after === "" ? whole.from : `${sleeperKey(after)}\0`, scan))
+      yield new SleepingKey(this.#source, new LazySleeper(nameInSleeperKey(entry), bytes));
   }
 
   /** The sleepers in the order of their first timers, for as long as `isWanted` accepts the time at which that timer is due. */

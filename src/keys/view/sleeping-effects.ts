@@ -15,8 +15,8 @@ import {
 } from "../../turn/sorted/effect-entries.ts";
 import { workTag } from "../../turn/sorted/sleeper-format.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import type { KeySource } from "./key-source.ts";
 import type { KeyContent } from "./key-view.ts";
+import type { KeySource } from "../life/key-indexes.ts";
 
 /** An owner with more effects than this is so large that its effects are found sooner by their numbers. */
 const maxSorted = 20_000;

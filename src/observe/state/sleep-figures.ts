@@ -58,7 +58,7 @@ const sharedPaths = new WeakMap<StuckKeys, string>();
 function stuckFigures(sleep: SleepView, reason: AwakeReason, stuck: StuckKeys): StuckFigures {
   const figures = { reason, keys: stuck.count, example: stuck.name };
   if (reason !== "shared") return figures;
-  return { ...figures, path: sharedPaths.getOrInsertComputed(stuck, () => sleep.pathOfShared(stuck)) };
+  return { ...figures, path: sharedPaths.getOrInsertComputed(stuck, () => sleep.sweeper.pathOfShared(stuck)) };
 }
 
 export function mergeSleepFigures(parts: SleepFigures[]): SleepFigures {

@@ -38,7 +38,7 @@ export type Work = TimerState | ReplyState | SuspendedCall | EffectState | Reque
 
 /**
  * The stored name of the key that the work belongs to, whether that key is awake, asleep, ended or not yet born. Undefined for the work of a
- * named service or of the node itself, and for the last effects of an erased key (keys/life/last-effects.ts).
+ * named service or of the node itself, and for the last effects of an erased key (keys/life/erasing.ts).
  */
 export function keyOfWork(state: NodeState, kinds: Kinds, work: Work): string | undefined {
   if (work instanceof TimerState || work instanceof ReplyState) return keyOfService(serviceOfWork(state, work));

@@ -30,7 +30,7 @@ export class KeyWork {
   readonly timers: WorkTable<number, TimerState>;
   readonly calls: WorkTable<number, ReplyState>;
   readonly suspended: WorkTable<SuspendedCall, SuspendedCall>;
-  /** Without the last effects of erased keys (last-effects.ts). `dead` leaves out their letters. */
+  /** Without the last effects of erased keys (keys/life/erasing.ts). `dead` leaves out their letters. */
   readonly effects: WorkTable<string, EffectState>;
   readonly deferred: WorkTable<number, RequestMessage>;
   /** By their receiver, only the messages that a key has sent within its path, retried requests, and background work (upkeep.ts). */

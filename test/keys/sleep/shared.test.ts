@@ -161,5 +161,5 @@ test("keys that share a service or a buffer stay awake", async (t) => {
   await Promise.all([a.takeCommon(), b.takeCommon()]);
   assert.deepEqual(await counts(), [2, 0]);
   const { sleep } = kernel();
-  assert.equal(sleep!.pathOfShared(sleep!.sweeper.stuck.get("shared")!), "this.value");
+  assert.equal(sleep!.sweeper.pathOfShared(sleep!.sweeper.stuck.get("shared")!), "this.value");
 });
