@@ -9,6 +9,7 @@ import { registerClass } from "../heap/classes/class-registry.ts";
 import { CollectionCursor } from "./collection-cursor.ts";
 import { DurablePromise, promiseOf, settle, subscribe, takeError } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
+import { PromiseInDurableCode } from "./promise-joins.ts";
 
 type Method = "entries" | "keys" | "values";
 
@@ -102,12 +103,9 @@ export function iterate(iterable: unknown, method?: Method | "in"): Iterator<unk
     for (const [prototype, isCollection] of natives) {
       const name = (["values", "entries", "keys"] as const).find((each) => prototype[each] === make);
       if (name === undefined || !Object.prototype.isPrototypeOf.call(prototype, iterable)) continue;
-      return isCollection
-        ? new CollectionCursor(
-            iterable as Map<unknown, unknown>,
-            iterable instanceof Set && name === "keys" ? "values" : name,
-          )
-        : new ListCursor(iterable as ArrayLike<unknown>, name);
+      if (!isCollection) return new ListCursor(iterable as ArrayLike<unknown>, name);
+      // The `keys` of a Set is its `values`, which is found first.
+      return new CollectionCursor(iterable as Map<unknown, unknown>, name);
     }
   }
   const source = method === undefined ? iterable : (iterable as Record<Method, () => unknown>)[method]();
@@ -146,9 +144,7 @@ class AwaitingCursor {
 
   return(): DurablePromise {
     if (this.iterator.return !== undefined) return settledBy(() => this.iterator.return!());
-    const result = new DurablePromise(null);
-    settle(result, true, { done: true, value: undefined });
-    return result;
+    return PromiseInDurableCode.resolve({ done: true, value: undefined });
   }
 }
 

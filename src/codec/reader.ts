@@ -4,7 +4,6 @@
  * endless loop.
  */
 import { readNarrow } from "./narrow-text.ts";
-import { rememberName, repeatedName } from "./repeated-names.ts";
 
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
@@ -205,4 +204,29 @@ export class Reader {
     if (!anyWide) this.fail("string is not in its shortest form");
     return text;
   }
+}
+
+/**
+ * Interns names that occur often in messages. The same bytes then give the same string each time, which the engine has
+ * already hashed and made a property key. A new name replaces an old one, so the table does not grow.
+ */
+const slotCount = 512;
+const names: string[] = new Array<string>(slotCount).fill("");
+
+function slotOf(bytes: Uint8Array, at: number, length: number): number {
+  return (
+    (length * 7 + bytes[at]! * 31 + bytes[at + (length >> 1)]! * 17 + bytes[at + length - 1]! * 131) & (slotCount - 1)
+  );
+}
+
+/** Returns the name in these bytes, one for each character, if it is remembered. `length` is at least 1. */
+function repeatedName(bytes: Uint8Array, at: number, length: number): string | undefined {
+  const name = names[slotOf(bytes, at, length)]!;
+  if (name.length !== length) return undefined;
+  for (let i = 0; i < length; i++) if (name.charCodeAt(i) !== bytes[at + i]) return undefined;
+  return name;
+}
+
+function rememberName(bytes: Uint8Array, at: number, name: string): void {
+  names[slotOf(bytes, at, name.length)] = name;
 }

@@ -43,7 +43,7 @@ export class KernelFollower {
     for (const chunk of this.#log.chunks()) this.loader.snapshotChunk(chunk);
     this.catchUp();
     this.prepare(memory);
-    this.#objects = this.loader.objectCount;
+    this.#objects = this.loader.heap.objectCount;
   }
 
   /**
@@ -68,7 +68,7 @@ export class KernelFollower {
   }
 
   #checkMemory(memory: FollowerMemory): void {
-    const { objectCount } = this.loader;
+    const { objectCount } = this.loader.heap;
     this.#uncheckedBytes = 0;
     if (this.#hasSortedFiles && objectCount > minGrowth * this.#objects && memory.isCrowded)
       this.#mustPrune ||= memory.hasRoomToPrune(objectCount);
@@ -84,7 +84,7 @@ export class KernelFollower {
   isBloated(memory?: FollowerMemory): boolean {
     if (this.#mustPrune) return true;
     if (!this.#log.seesSnapshot(() => this.catchUp())) return false;
-    const { objectCount } = this.loader;
+    const { objectCount } = this.loader.heap;
     if (memory?.hasRoomToPrune(objectCount) === false) return false;
     return objectCount > 1.5 * this.#objects || (objectCount > this.#objects && memory?.isHalfFull === true);
   }
@@ -92,13 +92,13 @@ export class KernelFollower {
   /** Do not call `catchUp` until this resolves. See HeapLoader.prune. */
   async prune(pause: () => Promise<void>, collect: () => void, memory?: FollowerMemory): Promise<void> {
     // Prepare the objects that were read since the last call, because all that survive the pruning count as prepared.
-    this.loader.prepare();
-    await this.loader.prune(pause, () => {
+    this.loader.heap.prepare();
+    await this.loader.heap.prune(pause, () => {
       collect();
       memory?.pruned();
     });
     this.#mustPrune = false;
-    this.#objects = this.loader.objectCount;
+    this.#objects = this.loader.heap.objectCount;
   }
 
   /** The number of the log's segment that is being read. */
@@ -125,7 +125,7 @@ export class KernelFollower {
 
 /** The work that a hand-over does before its pause. The indexes need room beside the log's garbage, and are otherwise left to `finish`. */
 export function prepareStart(loader: KernelLoader, memory: FollowerMemory | undefined): void {
-  loader.prepare();
+  loader.heap.prepare();
   if (memory?.isHalfFull !== true) loader.indexInAdvance();
   else if (memory.mayBeFull) loader.dropIndexes();
 }

@@ -11,7 +11,7 @@ import { MaceKenError } from "../base/error.ts";
 import { refOfAnotherCopy } from "../codec/ref-value.ts";
 import { adviceForStored } from "../codec/value-advice.ts";
 import { shownAs } from "../codec/value-codec.ts";
-import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts";
+import { describePath, findPaths } from "../codec/value-path.ts";
 import { Writer } from "../codec/writer.ts";
 import {
   closeTurn,
@@ -28,10 +28,10 @@ import { ReplacedCollections } from "./changes/replaced-collections.ts";
 import { hasVirtualOrders } from "./changes/virtual-order.ts";
 import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
 import { registerConstructors } from "./classes/constructor-functions.ts";
-import { asRecovered, type Content, EncodedValues } from "./classes/encoded-values.ts";
+import { type Content, EncodedValues } from "./classes/encoded-values.ts";
 import { noteCount } from "./classes/unusual-objects.ts";
 import { AmortisedAudit } from "./images/amortised-audit.ts";
-import { type AuditedHeap, HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
+import { HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
 import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
 import { type ImagedHeap, Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
@@ -43,6 +43,7 @@ import { markConstants, ReferencedConstants } from "./objects/referenced-constan
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
 import { requireNothingShared, markPrototypes, restoreShared } from "./objects/shared-prototypes.ts";
 import { findRefused } from "./images/storable-check.ts";
+import { childrenOfObject } from "./classes/children.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.
@@ -69,7 +70,7 @@ export function heapToMeasure(view: HeapView): ImagedHeap {
   return view;
 }
 
-export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
+export class Heap implements RunningHeap, SnapshottedHeap {
   readonly shapes = new ShapeTable(this);
   readonly constants = new ReferencedConstants(this.shapes);
   readonly logged = new LoggedObjects();
@@ -198,7 +199,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
 
   /** The heap's audit, made at the first call. `remembersFields` is for tests. */
   openAudit(remembersFields: boolean): HeapAudit {
-    return (this.#audit ??= new HeapAudit(this, () => this.root, childrenOfObject, remembersFields));
+    return (this.#audit ??= new HeapAudit(this, remembersFields));
   }
 
   /** Returns the audit for tests. From now on, turns tell it which objects they touch and make. */
@@ -289,17 +290,8 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     writeObserver()?.finish();
     requireNothingShared();
     if (this.logged.stale.size > 0) for (const object of this.logged.stale) touch(object);
-    const start = writer.length;
-    const shapesBefore = this.shapes.size;
     const patch = this.#patch;
-    try {
-      patch.copiesErrors = false;
-      while (!this.#writePatch(writer)) this.#takeBack(writer, start, shapesBefore);
-    } catch (error) {
-      const refusal = error instanceof Refused ? this.#describe(error) : error;
-      this.#takeBack(writer, start, shapesBefore);
-      throw refusal;
-    }
+    this.#writeOrRefuse(writer);
     this.#amortised?.noteMade(patch.madeObjects());
     patch.end();
     this.#nextId = patch.nextId;
@@ -321,13 +313,21 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     writeObserver()?.finish();
     const writer = new Writer();
     const shapesBefore = this.shapes.size;
+    this.#writeOrRefuse(writer);
+    this.#takeBack(writer, 0, shapesBefore);
+  }
+
+  /** Appends the patch. If that fails, nothing of it remains. */
+  #writeOrRefuse(writer: Writer): void {
+    const start = writer.length;
+    const shapesBefore = this.shapes.size;
     try {
       this.#patch.copiesErrors = false;
-      while (!this.#writePatch(writer)) this.#takeBack(writer, 0, shapesBefore);
+      while (!this.#writePatch(writer)) this.#takeBack(writer, start, shapesBefore);
     } catch (error) {
-      throw error instanceof Refused ? this.#describe(error) : error;
-    } finally {
-      this.#takeBack(writer, 0, shapesBefore);
+      const refusal = error instanceof Refused ? this.#describe(error) : error;
+      this.#takeBack(writer, start, shapesBefore);
+      throw refusal;
     }
   }
 
@@ -419,18 +419,5 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
       ...(advice === undefined ? {} : { remedy: advice }),
       details: { path },
     });
-  }
-}
-
-/** An object's children, private fields included; of a value that is encoded, what it is stored as. */
-export function* childrenOfObject(given: object): Iterable<[string, unknown]> {
-  const object = asRecovered(given);
-  const shown = shownAs(object);
-  if (shown !== undefined) return yield [".encoded", shown.encoded];
-  yield* childrenOfValue(object);
-  for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
-    const { names, labels = names } = info!.privates!;
-    const values = info!.privates!.get(object);
-    for (let i = 0; i < values.length; i++) yield [`.${labels[i]!}`, values[i]];
   }
 }

@@ -39,10 +39,6 @@ export class OutboxWatch {
     this.limits = limits;
   }
 
-  get softBytes(): number {
-    return this.limits.softBytes;
-  }
-
   /** What one outbox may keep in memory at the moment. */
   get memoryLimitBytes(): number {
     const { memoryBytes, nodeMemoryBytes, spareBytes } = this.limits;

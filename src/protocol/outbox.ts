@@ -30,7 +30,8 @@ export class Outbox {
   readonly #kept = new KeptBytes();
   /** The memory in use, including `memoryOverheadBytes` for each message. */
   memoryBytes = 0;
-  #payloadBytes = 0;
+  /** Bytes of the payloads. The payloads of a block count until the whole block is acknowledged. */
+  payloadBytes = 0;
   /** The blocks on disk, the oldest first. Every message in a block is older than those in memory. */
   readonly #blocks: StoredBlock[] = [];
   #storedUpTo = 0;
@@ -52,14 +53,9 @@ export class Outbox {
     return this.sent - this.acknowledged;
   }
 
-  /** Bytes of the payloads. The payloads of a block count until the whole block is acknowledged. */
-  get payloadBytes(): number {
-    return this.#payloadBytes;
-  }
-
   /** The bytes that count towards the quota. */
   get weightBytes(): number {
-    return this.#payloadBytes + this.length * quotaOverheadBytes;
+    return this.payloadBytes + this.length * quotaOverheadBytes;
   }
 
   get blocks(): readonly StoredBlock[] {
@@ -69,10 +65,10 @@ export class Outbox {
   push(payload: Uint8Array): number {
     this.sent++;
     this.#memory.push(this.#kept.keep(payload));
-    this.#payloadBytes += payload.length;
+    this.payloadBytes += payload.length;
     this.#count(payload.length + memoryOverheadBytes);
     const watch = this.#watch;
-    if (this.weightBytes > watch.softBytes) watch.enter(this, "crowded");
+    if (this.weightBytes > watch.limits.softBytes) watch.enter(this, "crowded");
     if (this.memoryBytes > watch.memoryLimitBytes) watch.enter(this, "overfull");
     return this.sent;
   }
@@ -168,21 +164,21 @@ export class Outbox {
         if (this.acknowledged === oldest.last) this.#dropOldest(oldest);
       }
     }
-    const { crowded, softBytes } = this.#watch;
-    if (this.weightBytes <= softBytes) crowded.delete(this);
+    const { crowded, limits } = this.#watch;
+    if (this.weightBytes <= limits.softBytes) crowded.delete(this);
     return true;
   }
 
   #shiftMemory(): void {
     const payload = this.#memory.shift()!;
-    this.#payloadBytes -= payload.length;
+    this.payloadBytes -= payload.length;
     this.#count(-payload.length - memoryOverheadBytes);
     if (this.#memory.length === 0) this.#kept.allReleased();
   }
 
   #dropOldest({ block, payloadBytes }: StoredBlock): void {
     this.#blocks.shift();
-    this.#payloadBytes -= payloadBytes;
+    this.payloadBytes -= payloadBytes;
     if (this.#reading?.stored.block === block) this.#reading = undefined;
     this.#loaded.delete(block);
     this.#watch.drop(block);
@@ -244,11 +240,11 @@ export class Outbox {
     this.acknowledged = this.sent = this.released = acknowledged;
     for (const stored of blocks) {
       this.#blocks.push(stored);
-      this.#payloadBytes += stored.payloadBytes;
+      this.payloadBytes += stored.payloadBytes;
       this.sent = this.released = this.#storedUpTo = stored.last;
     }
     for (const payload of payloads) this.restoreSent(payload);
-    if (this.weightBytes > this.#watch.softBytes) this.#watch.enter(this, "crowded");
+    if (this.weightBytes > this.#watch.limits.softBytes) this.#watch.enter(this, "crowded");
   }
 
   restoreSent(payload: Uint8Array): void {
@@ -309,7 +305,7 @@ export class Outbox {
     for (const { block } of this.#blocks) this.#watch.drop(block);
     this.#blocks.length = 0;
     this.#writing = undefined;
-    this.#payloadBytes = this.#storedUpTo = 0;
+    this.payloadBytes = this.#storedUpTo = 0;
     this.sent = this.released = this.acknowledged = 0;
     this.#watch.crowded.delete(this);
     this.#watch.overfull.delete(this);

@@ -92,7 +92,9 @@ export class Session {
 
   hello(hello: Hello): void {
     this.ownGreeting = hello;
-    this.#frame(() => writeHello(this.output, hello));
+    const at = this.output.leaveRoom(4);
+    writeHello(this.output, hello);
+    this.#endFrame(at);
   }
 
   /** Opens the session after the handshake. Sending continues after the last message that the peer has received. */
@@ -108,19 +110,12 @@ export class Session {
   /** Called after `open`, if the peer is a part of the same node. */
   introducePart(count: number, version: number, sentBeforeRestore: number): void {
     this.isBlockedByVersion = true;
-    this.#frame(() => {
-      this.output.u8(partFrame);
-      this.output.uint(count);
-      this.output.uint(version);
-      if (sentBeforeRestore > 0) this.output.uint(sentBeforeRestore);
-    });
+    if (sentBeforeRestore > 0) this.#frame(partFrame, count, version, sentBeforeRestore);
+    else this.#frame(partFrame, count, version);
   }
 
   reportPeerStart(peer: string): void {
-    this.#frame(() => {
-      this.output.u8(peerStartFrame);
-      this.output.string(peer);
-    });
+    this.#frame(peerStartFrame, peer);
   }
 
   noteStall(stall: Stall): void {
@@ -133,12 +128,7 @@ export class Session {
   }
 
   reportStall({ number, message, error }: Stall): void {
-    this.#frame(() => {
-      this.output.u8(stallFrame);
-      this.output.uint(number);
-      this.output.string(message.slice(0, 500));
-      this.output.string(error.slice(0, 500));
-    });
+    this.#frame(stallFrame, number, message.slice(0, 500), error.slice(0, 500));
   }
 
   #acknowledge(number: number): void {
@@ -186,22 +176,14 @@ export class Session {
 
   /** Writes the optional frames that precede the next message. */
   #announce(trace: string | undefined, fate: number | undefined): void {
-    const { output } = this;
-    if (!this.#hasSentSkipTest) this.#endFrame(this.#beginFrame(skipTestFrame));
+    if (!this.#hasSentSkipTest) this.#frame(skipTestFrame);
     this.#hasSentSkipTest = true;
     if (trace !== undefined) {
       const [parent, state] = splitTrace(trace);
-      this.#frameAboutNextMessage(traceFrame, () => output.string(parent));
-      if (state !== "") this.#frameAboutNextMessage(traceStateFrame, () => output.string(state));
+      this.#frame(traceFrame, this.#cursor, parent);
+      if (state !== "") this.#frame(traceStateFrame, this.#cursor, state);
     }
-    if (fate !== undefined) this.#frameAboutNextMessage(fateFrame, () => output.u8(fate));
-  }
-
-  #frameAboutNextMessage(type: number, write: () => void): void {
-    const at = this.#beginFrame(type);
-    this.output.uint(this.#cursor);
-    write();
-    this.#endFrame(at);
+    if (fate !== undefined) this.#frame(fateFrame, this.#cursor, fate);
   }
 
   /**
@@ -246,11 +228,11 @@ export class Session {
   ping(dueAt: number): void {
     const isAsked = this.answerDueAt !== Infinity;
     this.answerDueAt = Math.min(this.answerDueAt, dueAt);
-    if (!isAsked) this.#frame(() => this.output.u8(frameType.ping));
+    if (!isAsked) this.#frame(frameType.ping);
   }
 
   pong(): void {
-    this.#frame(() => this.output.u8(frameType.pong));
+    this.#frame(frameType.pong);
   }
 
   /** Whether nothing is in flight in either direction, and nothing was received for `idleMs`. */
@@ -266,21 +248,20 @@ export class Session {
 
   /** Tells the peer that this side closes the connection because it is idle. */
   rest(): void {
-    this.#frame(() => this.output.u8(frameType.rest));
+    this.#frame(frameType.rest);
   }
 
   /** Gives the reason why this side closes, so that the operator of the other side can read it too. */
   goodbye(code: string, message: string): void {
-    this.#frame(() => {
-      this.output.u8(frameType.goodbye);
-      this.output.string(code);
-      this.output.string(message.slice(0, 500));
-    });
+    this.#frame(frameType.goodbye, code, message.slice(0, 500));
   }
 
-  #frame(write: () => void): void {
-    const at = this.output.leaveRoom(4);
-    write();
+  #frame(type: number, ...fields: readonly (number | string)[]): void {
+    const at = this.#beginFrame(type);
+    for (const field of fields) {
+      if (typeof field === "number") this.output.uint(field);
+      else this.output.string(field);
+    }
     this.#endFrame(at);
   }
 

@@ -169,7 +169,9 @@ export class Kinds {
     if (typeof type !== "function" || type.prototype === undefined)
       throw invalid(path, "was not given a class", `Pass the class itself, as in keyed("${path}", Order).`);
     validateEntries(type);
-    const settings = readOptions(path, options, owner !== undefined);
+    const { sleep: sleeps = true, needsOwner = owner !== undefined } = options;
+    const history = readHistoryOption(path, options.history);
+    const settings = { wasUnnamed: options.wasUnnamed === true, sleeps, needsOwner, history, given: options };
     if (settings.needsOwner && owner === undefined)
       throw invalid(path, "has `needsOwner`, but no owner", needsOwnerRemedy);
     if (settings.wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
@@ -387,21 +389,6 @@ function plainPathOf(kind: KindDefinition): PlainPath {
     .replace(/:[^/]*/g, "[\\w-]+")
     .replaceAll("/", pathSeparator);
   return { kind, pattern: new RegExp(`^${path.replaceAll(".", "\\.")}$`) };
-}
-
-function readOptions(
-  path: string,
-  options: KindOptions,
-  hasOwner: boolean,
-): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner" | "history" | "given"> {
-  const { wasUnnamed, sleep = true, needsOwner = hasOwner, history } = options;
-  return {
-    wasUnnamed: wasUnnamed === true,
-    sleeps: sleep,
-    needsOwner,
-    history: readHistoryOption(path, history),
-    given: options,
-  };
 }
 
 function readHistoryOption(path: string, given: KindOptions["history"]): KindDefinition["history"] {

@@ -11,9 +11,10 @@ import { installRefs, refTo } from "../codec/ref-value.ts";
 import type { App } from "./app.ts";
 import type { IfKnown, IsKind, KindParams, KeyIn, KindNames, ServiceIn } from "./kind-types.ts";
 import type { Ref, Reply, Serves } from "./messages.ts";
-import { definePeerObject } from "./peer-objects.ts";
 import type { Service } from "./service.ts";
 import { runningTurn } from "./turn-context.ts";
+import { ValueCodec, addCodec } from "../codec/value-codec.ts";
+import { registerContent } from "../heap/classes/encoded-values.ts";
 
 class RefTarget {
   readonly address: Address;
@@ -203,4 +204,32 @@ export function nodeOf(target: Target): string {
  */
 export function serviceOf(target: Target): string {
   return serviceOfAddress(addressOf(target));
+}
+
+/**
+ * Returns the function that makes the result of `peer` or `peerKeys` for a node. Such an object has every name, and can still be
+ * stored, for example across an `await`. The heap refuses a proxy, so the proxy is the end of the object's prototype chain, and a codec
+ * stores the name of the node. `typeName` is stored, so it never changes. `member` gives the value of each property.
+ */
+function definePeerObject(typeName: string, member: (node: string, name: string) => unknown): (node: string) => object {
+  const nodes = new WeakMap<object, string>();
+  class PeerObject {}
+  const get = (_: object, name: string | symbol, object: object): unknown =>
+    typeof name === "symbol" || name === "then" || !nodes.has(object) ? undefined : member(nodes.get(object)!, name);
+  Object.setPrototypeOf(PeerObject.prototype, new Proxy({}, { get }));
+  const make = (node: string): object => {
+    const object = new PeerObject();
+    nodes.set(object, node);
+    return object;
+  };
+  const storedName = `maceken#${typeName}`;
+  const codec = new ValueCodec(
+    PeerObject,
+    (object) => nodes.get(object),
+    make,
+    () => storedName,
+  );
+  registerContent(codec, storedName);
+  addCodec(codec);
+  return make;
 }

@@ -12,7 +12,7 @@ import { runJobs, type Waiter } from "#maceken/async/ready-jobs.js";
 import { unhandledRejections } from "#maceken/async/rejections.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { stripTypes } from "#maceken/compile/text/strip-types.js";
-import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
+import { forgetPackage } from "../lib/forget-package.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 import { Random } from "../lib/random.ts";
 import { editedProgram, findMoves, withConstants } from "./edited-program.ts";

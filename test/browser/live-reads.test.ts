@@ -132,7 +132,7 @@ for (const sleeps of [false, true])
     const follow = (): void => {
       follower.catchUp();
       follower.prepare();
-      assert.ok(follower.loader.show());
+      assert.ok(follower.loader.heap.show());
     };
     follow();
     const reads = new StandbyReads(kernel, follower.loader);

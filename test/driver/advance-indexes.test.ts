@@ -161,7 +161,7 @@ async function load(
 }
 
 function indexInAdvance(loader: KernelLoader): void {
-  loader.prepare();
+  loader.heap.prepare();
   loader.indexInAdvance();
 }
 
@@ -218,8 +218,8 @@ test("indexes and checks that have followed a log agree with those that are made
         if (at === dropAt) loader.dropIndexes();
         if (at >= beginAt && at % 5 === 0) indexInAdvance(loader);
         if (at !== pruneAt) return;
-        loader.prepare();
-        await loader.prune(() => nextRound(), collectGarbage);
+        loader.heap.prepare();
+        await loader.heap.prune(() => nextRound(), collectGarbage);
       });
       const expected = start(await load(node, definition));
       assert.deepEqual(start(following), expected, `seed ${seed}`);
@@ -241,7 +241,7 @@ test("the reads of a standby leave its indexes as they are", async () => {
   const node = new KernelOnFiles(fairOf(1), { audit: "off" });
   for (const booth of booths) node.call(`${booth}.move`);
   const standby = await load(node, fairOf(1), indexInAdvance);
-  assert.ok(standby.loader.show());
+  assert.ok(standby.loader.heap.show());
   const reads = new StandbyReads(standby.kernel, standby.loader);
   assert.equal(reads.answer({ service: booths[0]!, method: "look", args: [], via: "http" }, 0)?.value, 1);
   assert.deepEqual(start(standby), start(await load(node, fairOf(1))));

@@ -52,7 +52,7 @@ function follow(node: KernelOnFiles, count: number, app = node.kernel.options.ap
   for (const [at, bytes] of node.records.entries()) {
     loader.records(bytes);
     if (at + 1 < count) continue;
-    loader.prepare();
+    loader.heap.prepare();
     loader.indexInAdvance();
   }
   return {
@@ -114,7 +114,7 @@ test("a computed volatile field is made once from the final state, and dropped k
 
 test("what the reads of a standby have left in a volatile field is gone after the failover", () => {
   const { kernel, loader, stall, finish } = follow(market().node, 1);
-  assert.ok(loader.show());
+  assert.ok(loader.heap.show());
   const request = { service: "stalls.--1", method: "look", args: [], via: "http" } as const;
   assert.equal(new StandbyReads(kernel, loader).answer(request, 0)?.value, 1);
   finish();
@@ -184,7 +184,7 @@ test("a dry run counts no dropped objects among those that get a new field", () 
   call(1, "stock", 1);
   call(2, "close");
   const { loader, finish } = follow(node, Infinity, programWith(many, tag("a = 0; b = 0;"))["default"]);
-  loader.countReachable();
+  loader.heap.countReachable();
   finish();
   const [change] = loader.findings.upgrade!.changes;
   assert.deepEqual([change!.added, change!.objects], [["b"], 800]);

@@ -101,7 +101,7 @@ test("reads see each turn, with volatile fields, and change nothing", async () =
   await client.put("apples");
   follower.catchUp();
   follower.prepare();
-  assert.ok(follower.loader.show());
+  assert.ok(follower.loader.heap.show());
   const reads = new StandbyReads(kernel, follower.loader);
   const ask = (method: string, ...args: unknown[]) =>
     reads.answer({ service: "shop", method, args, via: "http" }, Date.now());
@@ -141,7 +141,7 @@ test("objects that the state has lost leave the memory, and others keep theirs",
     follower.catchUp();
     if (follower.isBloated()) await follower.prune(() => nextRound(), collectGarbage);
     follower.prepare();
-    most = Math.max(most, follower.loader.objectCount);
+    most = Math.max(most, follower.loader.heap.objectCount);
   }
   assert.ok(most < 900, `${most} objects in memory, of 1,800 that there have been`);
   await node.stop();

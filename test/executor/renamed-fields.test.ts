@@ -83,8 +83,8 @@ describe("renamedFields", () => {
       const options = { name: "a", peering: noPeers, random: () => 0, newIncarnation: () => "x", durable: true };
       const loader = new KernelLoader(new Kernel({ ...options, app: appOf(renamed) }));
       loadFrom(a.node, loader);
-      loader.prepare();
-      loader.show();
+      loader.heap.prepare();
+      loader.heap.show();
       const read = (): unknown => (loader.state.services.get("bank") as any).read();
       assert.deepEqual(read(), [6, 5]);
       loader.finish({ monotonicMs: 0, wallMs: a.test.world.nowMs });

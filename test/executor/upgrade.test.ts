@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
+import { forgetPackage } from "../lib/forget-package.ts";
 import { isMarked } from "../lib/marks.ts";
 import { script } from "../lib/services.ts";
 import { TestWorld, codeOf, type TestNode } from "../lib/test-world.ts";

@@ -5,7 +5,7 @@
 import { createRequire } from "node:module";
 import * as maceken from "#maceken/index.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
-import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
+import { forgetPackage } from "./forget-package.ts";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { Counter, Idle, Scripted } from "./services.ts";
 

@@ -11,7 +11,6 @@ import { formatName } from "../../base/service-key.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import { parameterNamesOfEffect } from "../../service/parameters.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { allServices, nameOfService } from "../../turn/state/service-table.ts";
@@ -30,6 +29,7 @@ import {
   type RunStep,
 } from "./runs-with-starts.ts";
 import { without } from "../node/state-difference.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 /** For each *column*, such as `shop/orders/a.lines[].cents`, its values as texts. */
 type End = Map<string, string[]>;

@@ -6,13 +6,13 @@
 import { formatName } from "../../base/service-key.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import { DeferredState, type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { SeenValue } from "./values.ts";
 import type { Workbench } from "./workbench.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { compareTexts } from "../../base/first-items.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 /** The sorted values of each column. */
 export type Facts = ReadonlyMap<string, readonly unknown[]>;

@@ -9,9 +9,9 @@ import { codecOf } from "../../codec/value-codec.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 import type { ClassRecord } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 /** A value that contains more objects than this is opaque. */
 const maxObjects = 10_000;

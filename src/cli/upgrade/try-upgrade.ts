@@ -200,8 +200,8 @@ export function tryUpgrade(
     const node = stored.index === 0 ? manifest.name : manifest.name.slice(0, manifest.name.lastIndexOf("."));
     return tryUpgrade(path, app, { ...options, part: { node, ...stored } }, disk);
   }
-  const objects = loader.objectCount;
-  if (onProgress !== undefined) loader.countReachable();
+  const objects = loader.heap.objectCount;
+  if (onProgress !== undefined) loader.heap.countReachable();
   const turn = kernel.view.executed;
   let effects: readonly KernelEffect[] = [];
   let error: MaceKenError | null = null;

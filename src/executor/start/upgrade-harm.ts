@@ -6,12 +6,12 @@
 import { MaceKenError } from "../../base/error.ts";
 import { contentHash } from "../../base/hash.ts";
 import { isOfLibrary, shortName } from "../../heap/classes/class-record.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import type { FieldRisk, FoundRisk } from "../../heap/loading/field-risks.ts";
 import { maxArguments, minArguments, type ParameterList } from "../../service/parameters.ts";
 import type { ArgumentProblem, OutdatedArguments } from "../../turn/work/outdated-arguments.ts";
 import { labelsOfRoot, type NodeState } from "../../turn/state/node-state.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 /** Errors: MK_FIELD_HIDES_MEMBER. */
 export function judgeHarm(

@@ -21,6 +21,10 @@ abstract class CollectionChanges extends KeyedChanges {
     else super.moveToEnd(keys, start, end);
   }
 
+  isOrdered(): boolean {
+    return true;
+  }
+
   protected beforePut(key: unknown): void {
     if (lacksSlots(this, 1) && !this.has(key)) reserveSlots(this, 1);
   }
@@ -56,10 +60,6 @@ export class MapChanges extends CollectionChanges {
   protected removeAll(): void {
     noteClear(this.collection);
     mapClear.call(this.collection);
-  }
-
-  isOrdered(): boolean {
-    return true;
   }
 
   orderedKeys(): unknown[] {
@@ -101,10 +101,6 @@ export class SetChanges extends CollectionChanges {
   protected removeAll(): void {
     noteClear(this.collection);
     setClear.call(this.collection);
-  }
-
-  isOrdered(): boolean {
-    return true;
   }
 
   orderedKeys(): unknown[] {

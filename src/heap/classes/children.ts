@@ -1,12 +1,26 @@
-/** Enumerates what an object holds, for searches through many objects. `childrenOfObject` also makes a label for each value, which costs most of its time. */
+/** Enumerates what an object holds. Searches through many objects use `visitChildren`, because labels cost most of the time of `childrenOfObject`. */
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { classOfInstance } from "./class-registry.ts";
 import { asRecovered } from "./encoded-values.ts";
+import { childrenOfValue } from "../../codec/value-path.ts";
 
 /** Whether the value is an object that can hold others. A ref stands for its address. */
 export function canHaveChildren(value: unknown): value is object {
   return typeof value === "object" && value !== null && refAddress(value) === undefined;
+}
+
+/** An object's children with their labels, private fields included; of a value that is encoded, what it is stored as. */
+export function* childrenOfObject(given: object): Iterable<[string, unknown]> {
+  const object = asRecovered(given);
+  const shown = shownAs(object);
+  if (shown !== undefined) return yield [".encoded", shown.encoded];
+  yield* childrenOfValue(object);
+  for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
+    const { names, labels = names } = info!.privates!;
+    const values = info!.privates!.get(object);
+    for (let i = 0; i < values.length; i++) yield [`.${labels[i]!}`, values[i]];
+  }
 }
 
 /** Calls `visit` with each name, key and value that would be stored with the object. Volatile fields are left out, and getters do not run. */

@@ -10,7 +10,7 @@ import { isFrameClass, splitClassName } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { type Class, type ClassMembers, ClassRecord, recordOfPrototype, shortName } from "./class-record.ts";
 import { changesOfUse, isUsed, latestInstance, type ModuleInstance } from "./module-instances.ts";
-import { candidatesFor, candidatesWithoutEnding, moved, packageOf } from "./renamed-classes.ts";
+import { candidatesFor, candidatesWithoutEnding, moved } from "./renamed-classes.ts";
 
 let classes = 0;
 /** Classes that `takeNewClasses` has not returned yet. */
@@ -90,11 +90,6 @@ export function withdrawClasses(isMeant: (compiledName: string) => boolean): rea
 /** Reverts what `withdrawClasses` did for one class. */
 export function restoreClass(record: ClassRecord): void {
   unindexed.push(record);
-}
-
-/** Withdraws the classes of a package, for simulations that go on with another version of it in the same process. */
-export function forgetPackage(packageName: string): void {
-  withdrawClasses((compiledName) => packageOf(compiledName) === packageName);
 }
 
 // ---- by class or instance

@@ -108,10 +108,8 @@ export function beginInstance(
   if (appsSinceLast > 0) files = new Map();
   appsSinceLast = 0;
   files.set(file, last);
-  const known = byPath.get(path);
-  if (known === undefined) byPath.set(path, [last]);
-  else known.push(last);
-  hasRepeated ||= known !== undefined || layer !== undefined || release !== undefined;
+  hasRepeated ||= byPath.has(path) || layer !== undefined || release !== undefined;
+  byPath.getOrInsert(path, []).push(last);
 }
 
 /** Returns the instance to which a class belongs that is now being defined under this path. */

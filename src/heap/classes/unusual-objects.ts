@@ -34,8 +34,9 @@ export function notePretender(object: object, what: string): void {
 const proxy = "a Proxy";
 
 /** A proxy is a new object, so no usual object has become unusual. */
-export function noteProxy(object: object): void {
+export function noteProxy(object: object): object {
   unusual.set(object, proxy);
+  return object;
 }
 
 export function isProxy(object: object): boolean {

@@ -12,7 +12,7 @@
  * The audit does not find an untracked write to an object that the same turn also changed through the barrier. The
  * whole object is then logged again or, for a large collection, only the changes that the barrier saw.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { shownAs } from "../../codec/value-codec.ts";
@@ -29,6 +29,8 @@ import { type ContentWatch, sizeOf } from "./large-image.ts";
 import { refuseDetached } from "./storable-shape.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { isRedefined } from "../classes/unusual-objects.ts";
+import { childrenOfObject } from "../classes/children.ts";
+import { areSameBytes } from "./unstored-image.ts";
 
 export interface UntrackedWrite {
   readonly object: object;
@@ -40,6 +42,7 @@ export interface UntrackedWrite {
 
 /** What the audit needs to know about a heap. */
 export interface AuditedHeap extends ImagedHeap {
+  readonly root: object;
   /** Makes the next commit log the whole object. Returns false if its content cannot persist. */
   logAgain(object: object): boolean;
 }
@@ -55,8 +58,6 @@ const elementsAtOnce = 20;
 const maxFields = 2_000;
 
 export class HeapAudit extends ImageWriter<AuditedHeap> {
-  readonly #root: () => object;
-  readonly #childrenOf: (object: object) => Iterable<[string, unknown]>;
   readonly #fields: WeakMap<object, readonly unknown[]> | undefined;
   readonly #queue = new Queue<object>();
   /** The elements of a large object that slices have not seen yet. */
@@ -76,15 +77,8 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   readonly #unstorable = new WeakSet<object>();
 
   /** `remembersFields`: keeps a shallow copy of each object, to say which field was written. For tests. */
-  constructor(
-    heap: AuditedHeap,
-    root: () => object,
-    childrenOf: (object: object) => Iterable<[string, unknown]>,
-    remembersFields: boolean,
-  ) {
+  constructor(heap: AuditedHeap, remembersFields: boolean) {
     super(new Writer(64 * 1024), heap);
-    this.#root = root;
-    this.#childrenOf = childrenOf;
     this.#fields = remembersFields ? new WeakMap() : undefined;
   }
 
@@ -125,7 +119,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   #walk(maxObjects: number, checked: object[] | undefined): void {
     if (this.isDone) {
       this.#seen = new IdSet();
-      this.#see(this.#root());
+      this.#see(this.heap.root);
     }
     for (let count = 0; count < maxObjects && !this.isDone; count++) {
       if (this.#elements !== undefined) {
@@ -172,10 +166,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   #checksumAlone(object: object): number | undefined {
     this.#followsReferences = false;
     try {
-      return this.#checksumOf(object, shapeIn(object)!);
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error;
-      return undefined;
+      return this.#checksumIfStorable(object, shapeIn(object)!);
     } finally {
       this.#followsReferences = true;
     }
@@ -187,23 +178,16 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
       this.#elements ??= this.#elementsOf(object, shape);
       return;
     }
-    let checksum = 0;
-    let isUnstorable = false;
-    try {
-      checksum = this.#checksumOf(object, shape);
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error;
-      isUnstorable = true;
-    }
+    const checksum = this.#checksumIfStorable(object, shape);
     if (shape.kind === "typedArray") this.#see((object as ArrayBufferView).buffer);
-    this.#conclude(object, checksum, isUnstorable);
+    this.#conclude(object, checksum ?? 0, checksum === undefined);
   }
 
   /** Elements that move while turns run may be left out: the next walk sees them. */
   *#elementsOf(object: object, shape: Shape): Generator<unknown> {
     // The names of a million items take long to list.
     if (shape.kind === "denseArray" && isFixed(shape)) yield* object as unknown[];
-    else for (const [, child] of this.#childrenOf(object)) yield child;
+    else for (const [, child] of childrenOfObject(object)) yield child;
   }
 
   #seeElements(elements: Iterator<unknown>): void {
@@ -293,19 +277,23 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     this.#conclude(object, finished(hashOn(parts.hash, this.writer)), parts.isUnstorable);
   }
 
-  #checksumOf(object: object, shape: Shape): number {
-    refuseDetached(object, shape.kind);
-    this.writer.reset();
-    if (!looksLike(object, shape)) this.writer.u8(1);
-    else this.writeContent(object, shape);
-    if (!isExpected(object, shape)) throw new Refused(object);
-    return finished(hashOn(offsetBasis, this.writer));
+  #checksumIfStorable(object: object, shape: Shape): number | undefined {
+    try {
+      refuseDetached(object, shape.kind);
+      this.writer.reset();
+      if (!looksLike(object, shape)) this.writer.u8(1);
+      else this.writeContent(object, shape);
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      return undefined;
+    }
+    return isExpected(object, shape) ? finished(hashOn(offsetBasis, this.writer)) : undefined;
   }
 
   #compareFields(object: object, fields: WeakMap<object, readonly unknown[]>, differs: boolean): string | undefined {
     const before = fields.get(object);
     const now: unknown[] = [];
-    for (const [label, value] of this.#childrenOf(object)) {
+    for (const [label, value] of childrenOfObject(object)) {
       if (now.length >= 2 * maxFields) break;
       now.push(label, value);
     }
@@ -349,17 +337,14 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
 /** Whether a value is encoded differently now than before. False if messages cannot hold what it is encoded as. */
 function hasChanged(value: object, before: unknown): boolean {
   const writer = new Writer();
-  try {
+  const differs = (): boolean => {
     writeMessageValue(writer, before, "value", true);
     const then = writer.copy();
     writer.reset();
     writeMessageValue(writer, shownAs(value)?.encoded, "value", true);
-    const now = writer.view();
-    return then.length !== now.length || then.some((byte, i) => byte !== now[i]);
-  } catch (error) {
-    if (error instanceof MaceKenError) return false;
-    throw error;
-  }
+    return !areSameBytes(then, writer.view());
+  };
+  return unlessThrown(MaceKenError, differs) === true;
 }
 
 /**
@@ -369,16 +354,8 @@ function hasChanged(value: object, before: unknown): boolean {
 function looksLike(object: object, { kind, record, keys, isUsual }: Shape): boolean {
   // Listing the names of all objects was 15 % of the bytes that a busy node allocated.
   if (isUsual && !isRedefined(object) && hasKeys(object, keys)) return true;
-  if (
-    kind === "array" ||
-    kind === "denseArray" ||
-    kind === "dictionary" ||
-    kind === "nullDictionary" ||
-    kind === "arrayBuffer" ||
-    kind === "typedArray" ||
-    kind === "error"
-  )
-    return true;
+  if (kind === "array" || kind === "denseArray" || kind === "dictionary" || kind === "nullDictionary") return true;
+  if (kind === "arrayBuffer" || kind === "typedArray" || kind === "error") return true;
   return sameKeys(ownNames(object, kind, record), keys);
 }
 

@@ -36,7 +36,6 @@ export const entryFlag = { announced: 1, part: 2, shape: 4 } as const;
 
 /** What a snapshot needs to know about a heap. */
 export interface SnapshottedHeap extends AuditedHeap {
-  readonly root: object;
   readonly nextId: number;
   readonly audit: HeapAudit | undefined;
   untrackedWriteError(write: UntrackedWrite): Error;
@@ -128,31 +127,17 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     if (this.#unstorable !== undefined) throw this.#failure(this.#unstorable);
     const { writer } = this;
     writer.reset();
-    if (!this.#begun) this.#begin();
+    if (!this.#begun) {
+      this.#begun = true;
+      writer.uint(idOf(this.heap.root));
+      writer.uint(0);
+    }
     this.#writeShapes(maxBytes);
     // Write at least one entry, however small the slice is.
-    for (
-      let isFirst = true;
-      (this.#large !== undefined || this.#queue.length > 0) && (isFirst || writer.length < maxBytes);
-      isFirst = false
-    ) {
-      if (this.#large !== undefined) {
-        this.#writeCollection(this.#large, maxBytes);
-        continue;
-      }
-      const object = this.#queue.shift()!;
-      if (idOf(object) === 0 || !this.heap.owns(object)) {
-        this.#writeConstant(object, turn);
-        continue;
-      }
-      const shape = shapeIn(object);
-      assert(shape !== undefined, "what was persistent when a snapshot began is so when it ends");
-      if (isLarge(object, shape)) {
-        this.loadBytes += largeBytes(object, shape);
-        this.#large = new LargeImage(object, shape, turn, this.heap.audit?.checkParts(object, shape));
-        continue;
-      }
-      this.#writeWhole(object, shape, turn);
+    while (this.#large !== undefined || this.#queue.length > 0) {
+      if (this.#large !== undefined) this.#writeCollection(this.#large, maxBytes);
+      else this.#writeObject(this.#queue.shift()!, turn);
+      if (writer.length >= maxBytes) break;
     }
     writer.uint(0);
     return writer.view();
@@ -190,7 +175,16 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     });
   }
 
-  #writeWhole(object: object, shape: Shape, turn: number): void {
+  /** A large object is only prepared for `#writeCollection`. */
+  #writeObject(object: object, turn: number): void {
+    if (idOf(object) === 0 || !this.heap.owns(object)) return this.#writeConstant(object, turn);
+    const shape = shapeIn(object);
+    assert(shape !== undefined, "what was persistent when a snapshot began is so when it ends");
+    if (isLarge(object, shape)) {
+      this.loadBytes += largeBytes(object, shape);
+      this.#large = new LargeImage(object, shape, turn, this.heap.audit?.checkParts(object, shape));
+      return;
+    }
     // A snapshot visits every object, so this is the one place where a complete audit needs no walk of its own.
     this.heap.audit?.check(object, shape);
     this.#writeEntry(object, shape, () => {
@@ -217,20 +211,10 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     return this.heap.untrackedWriteError({ object, field: undefined, canPersist: false });
   }
 
-  #begin(): void {
-    this.#begun = true;
-    this.writer.uint(idOf(this.heap.root));
-    this.writer.uint(0);
-  }
-
   #writeShapes(maxBytes: number): void {
     const { writer } = this;
     const id = idOf(this.heap.root);
-    for (
-      let isFirst = true;
-      this.#shapesWritten < this.#shapeCount && (isFirst || writer.length < maxBytes);
-      isFirst = false
-    ) {
+    while (this.#shapesWritten < this.#shapeCount) {
       const shape = this.shapes.at(firstPropertyShape + this.#shapesWritten++)!;
       if (this.#shapesDefined.has(shape.number)) continue;
       this.#shapesDefined.add(shape.number);
@@ -238,6 +222,7 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
       writer.uint(0);
       this.defineShape(this.#blanks.get(shape) ?? shape);
       writer.u8(entryFlag.shape);
+      if (writer.length >= maxBytes) return;
     }
   }
 

@@ -184,6 +184,12 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     this.writer.uint(id);
   }
 
+  /** Refers to an object that stays in the heap while the subgraph of this image sleeps. */
+  protected writeShared(number: number): void {
+    this.writer.u8(tag.shared);
+    this.writer.uint(number);
+  }
+
   /** Writes the shape of an image. */
   protected writeShapeNumber(shape: Shape, defines: boolean): void {
     if (!shape.isMarked) {

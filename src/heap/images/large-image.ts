@@ -151,12 +151,10 @@ export class LargeImage {
 
   /** Writes the next part, until the writer holds `maxBytes`; true when it was the last. */
   write(images: ImageWriter, maxBytes: number): boolean {
-    const isLast =
-      this.#entries !== undefined
-        ? this.#writeEntries(images, this.#entries, maxBytes)
-        : this.#elements !== undefined
-          ? this.#writeElements(images, this.#elements, maxBytes)
-          : this.#writeBytes(images, maxBytes);
+    let isLast: boolean;
+    if (this.#entries !== undefined) isLast = this.#writeEntries(images, this.#entries, maxBytes);
+    else if (this.#elements !== undefined) isLast = this.#writeElements(images, this.#elements, maxBytes);
+    else isLast = this.#writeBytes(images, maxBytes);
     images.writer.u8(isLast ? 1 : 0);
     if (isLast && !isFixed(this.shape)) images.writeOwn(this.object as Record<string, unknown>, this.shape);
     return isLast;

@@ -134,12 +134,8 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
     if (subgraph?.has(object) === true) return;
     if (subgraph !== undefined && !this.#kept.has(id) && this.#claimed.add(id) && id < this.#firstNewId)
       subgraph.add(object);
-    else this.#keepAlso(object, id);
-  }
-
-  /** A new object is not walked, but it still keeps the subgraph that has it. */
-  #keepAlso(object: object, id: number): void {
-    if (id >= this.#firstNewId) this.#kept.add(id);
+    // A new object is not walked, but it still keeps the subgraph that has it.
+    else if (id >= this.#firstNewId) this.#kept.add(id);
     else this.see(object, id);
   }
 
@@ -153,9 +149,5 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
 function elementsOf(collection: object, { kind }: Shape): Iterator<unknown> | undefined {
   if (kind === "denseArray") return Array.prototype.values.call([...Array.prototype.values.call(collection)]);
   if (kind === "set") return Set.prototype.values.call(collection);
-  return kind === "map" ? keysAndValues(collection as Map<unknown, unknown>) : undefined;
-}
-
-function* keysAndValues(map: Map<unknown, unknown>): Iterator<unknown> {
-  for (const entry of Map.prototype.entries.call(map)) yield* entry as unknown[];
+  return kind === "map" ? Map.prototype.entries.call(collection).flatMap((entry) => entry) : undefined;
 }

@@ -34,7 +34,7 @@ const lateClassRemedy =
   "Declare the class at the top level of a module. If the program makes it at every start before the node starts, give it a static persistentName.";
 
 /** A result of `JSON.rawJSON` looks like a frozen object, and would be loaded as one. */
-const { isRawJSON } = JSON as { isRawJSON?: (value: unknown) => boolean };
+const { isRawJSON } = JSON as unknown as { isRawJSON: (value: unknown) => boolean };
 const rawJson = "a result of JSON.rawJSON";
 const rawJsonRemedy = "Store the text, and call JSON.rawJSON where you write the JSON.";
 
@@ -80,7 +80,7 @@ export function shapeOf(heap: ImagedHeap, object: object, fresh: boolean): Shape
   if (record !== undefined && isMadeLate(record, heap.classCount))
     throw new Refused(object, lateClass, lateClassRemedy);
   if (fresh) {
-    if (kind === "nullObject" && isRawJSON?.(object) === true) throw new Refused(object, rawJson, rawJsonRemedy);
+    if (kind === "nullObject" && isRawJSON(object)) throw new Refused(object, rawJson, rawJsonRemedy);
     refuseSymbols(object);
     if (unusual !== undefined && isDisguised(object))
       throw new Refused(object, "an object whose prototype was changed");
@@ -135,16 +135,8 @@ function ownShape(
       );
     attributes = found;
   }
-  const isPlain = kind === "object" || kind === "nullObject";
-  if (
-    !isPlain &&
-    kind !== "instance" &&
-    kind !== "error" &&
-    record === undefined &&
-    names.length === 0 &&
-    integrity === 0
-  )
-    return shapes.fixed[kind]!;
+  const isBuiltIn = kind !== "object" && kind !== "nullObject" && kind !== "instance" && kind !== "error";
+  if (isBuiltIn && record === undefined && names.length === 0 && integrity === 0) return shapes.fixed[kind]!;
   const shape = shapes.find(kind, record, names, integrity, attributes);
   if (shape !== undefined) return shape;
   if (attributes !== "")

@@ -4,7 +4,6 @@
  * (patch-writer.ts). Its IDs count from 1, and its shapes have the numbers of the heap's log, which keeps each shape
  * that an image uses. An object that the subgraph shares with others stays in the heap, and the image has only its number.
  */
-import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { SnapshottedHeap } from "./heap-snapshot.ts";
 import { idOf, mark, shapeIn } from "../objects/mark.ts";
@@ -36,8 +35,7 @@ export class SubgraphImageWriter extends ImageWriter<SnapshottedHeap> {
    * Appends the image to the writer, and returns the objects that belong to the subgraph. Undefined if one of them has an untracked write,
    * which a turn must log first.
    */
-  write(writer: Writer, roots: readonly object[]): object[] | undefined {
-    this.writer = writer;
+  write(roots: readonly object[]): object[] | undefined {
     const { objects, shapes } = this.#members;
     this.#shapes = shapes;
     this.#copies = [];
@@ -81,18 +79,15 @@ export class SubgraphImageWriter extends ImageWriter<SnapshottedHeap> {
     const id = this.#members.idOf(object);
     if (id !== undefined) return this.writeId(id);
     const number = this.#isInCopy ? undefined : this.#numberOfShared(object);
-    if (number !== undefined) return this.#writeShared(object, number);
+    if (number !== undefined) {
+      this.#shared.set(number, object);
+      return this.writeShared(number);
+    }
     const shape = shapeIn(object)!;
     refuseDetached(object, shape.kind);
     this.#requireLogged(object, shape);
     if (!this.#isInCopy) this.#own.push(object);
     this.#announce(object, shape, this.#isInCopy);
-  }
-
-  #writeShared(object: object, number: number): void {
-    this.#shared.set(number, object);
-    this.writer.u8(tag.shared);
-    this.writer.uint(number);
   }
 
   #requireLogged(object: object, shape: Shape): void {

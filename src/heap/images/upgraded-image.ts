@@ -3,7 +3,6 @@
  * has to notice changes of such a copy, so it may also have constants, encoded values, errors, frozen objects and shared objects.
  */
 import { refAddress } from "../../codec/ref-value.ts";
-import { tag } from "../../codec/tags.ts";
 import { CodecFailure } from "../../codec/value-codec.ts";
 import { isTracked } from "../changes/tracked-collections.ts";
 import { frozenNameOf, isShallow } from "../classes/constants.ts";
@@ -21,10 +20,7 @@ export interface UpgradedImage extends CopyImage {
 }
 
 /** The objects of the earlier image, as they were loaded. */
-interface LoadedSubgraph {
-  readonly roots: readonly object[];
-  readonly objects: readonly object[];
-}
+type LoadedSubgraph = Readonly<Record<"roots" | "objects", readonly object[]>>;
 
 interface OpenImage {
   readonly subgraph: LoadedSubgraph;
@@ -62,8 +58,7 @@ export class UpgradedImageWriter extends CopyImageWriter {
     const number = this.#open!.shared.get(object);
     if (number === undefined) return super.writeReference(object, heapId);
     this.#open!.sharedNumbers.add(number);
-    this.writer.u8(tag.shared);
-    this.writer.uint(number);
+    this.writeShared(number);
   }
 
   protected override writeNew(object: object): void {

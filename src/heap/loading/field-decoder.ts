@@ -58,13 +58,9 @@ export class FieldDecoder extends SubgraphDecoder {
   }
 
   #answersFor(shape: Shape): readonly boolean[] {
-    let answers = this.#answers.get(shape);
-    if (answers === undefined) {
-      const fields = [...shape.keys, ...shape.classes.flatMap(({ privates }) => privates)];
-      answers = fields.map((field) => this.#filter!(field));
-      this.#answers.set(shape, answers);
-    }
-    return answers;
+    return this.#answers.getOrInsertComputed(shape, ({ keys, classes }) =>
+      [...keys, ...classes.flatMap(({ privates }) => privates)].map((field) => this.#filter!(field)),
+    );
   }
 
   protected override readField(reader: Reader, position: number): unknown {

@@ -69,10 +69,10 @@ function findMoves(shape: Shape): FieldMoves {
     }
     const to = findField(entry.record, name) ?? findField(type, name);
     if (to === undefined) {
-      if (!isReused) error ??= unknownField(entry.record, from, name);
+      if (!isReused) error ??= invalidRenaming(entry.record, from, name, "unknown");
     } else if (hasField(shape, to) || moved.some((move) => move.to.name === to.name)) {
       if (stored === undefined && !isReused) blocked.push({ from, to: name });
-    } else if (isReused) error ??= reusedName(entry.record, from, name);
+    } else if (isReused) error ??= invalidRenaming(entry.record, from, name, "reused");
     else moved.push({ from, isPrivate: stored !== undefined, to });
   }
   return { moved, deleted, blocked, error };
@@ -160,24 +160,12 @@ export function moveFields(object: object, shape: Shape): void {
   for (const { from } of moved) Reflect.deleteProperty(object, from);
 }
 
-function unknownField({ name }: ClassRecord, from: string, to: string): MaceKenError {
-  return new MaceKenError(
-    "MK_UPGRADE_FAILED",
-    `${shortName(name)}.renamedFields renames ${from} to ${to}, but the class has no stored field ${to}`,
-    {
-      remedy: 'Write each entry as formerName: "nameToday". The data are unchanged.',
-      details: { class: name, field: to },
-    },
-  );
-}
-
-function reusedName({ name }: ClassRecord, from: string, to: string): MaceKenError {
-  return new MaceKenError(
-    "MK_UPGRADE_FAILED",
-    `${shortName(name)}.renamedFields renames ${from} to ${to}, but the class still has a field ${from}`,
-    {
-      remedy: `Remove the field ${from}. A later version can use the name again. The data are unchanged.`,
-      details: { class: name, field: from },
-    },
-  );
+function invalidRenaming({ name }: ClassRecord, from: string, to: string, why: "unknown" | "reused"): MaceKenError {
+  const [field, fault, remedy] =
+    why === "unknown"
+      ? [to, "has no stored field", 'Write each entry as formerName: "nameToday".']
+      : [from, "still has a field", `Remove the field ${from}. A later version can use the name again.`];
+  const message = `${shortName(name)}.renamedFields renames ${from} to ${to}, but the class ${fault} ${field}`;
+  const details = { class: name, field };
+  return new MaceKenError("MK_UPGRADE_FAILED", message, { remedy: `${remedy} The data are unchanged.`, details });
 }

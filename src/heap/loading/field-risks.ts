@@ -100,7 +100,9 @@ export class FieldRisks {
         ...hidingRisks(shape, last).map(whileStored),
         ...(change ? replacedChecks(record, gone, change, setFields) : []),
         ...(change && !last.isTakenBack ? droppedChecks(record, change) : []),
-        ...blockedChecks(shape, record),
+        ...movesOf(shape).blocked.map(({ from, to }) =>
+          whileStored({ className: record.name, kind: "blocked", field: from, to }),
+        ),
         ...this.#retypedChecks(shape, record),
       ];
       if (checks.length > 0) this.#checks.set(shape, checks);
@@ -251,10 +253,6 @@ function droppedChecks(type: ClassRecord, { dropped, added }: ClassChange): Fiel
   });
 }
 
-function blockedChecks(shape: Shape, { name: className }: ClassRecord): FieldCheck[] {
-  return movesOf(shape).blocked.map(({ from, to }) => whileStored({ className, kind: "blocked", field: from, to }));
-}
-
 /** `left`: the public fields that are gone. */
 function replacedChecks(
   type: ClassRecord,
@@ -275,64 +273,48 @@ function replacedChecks(
   // The compiler may disagree with an earlier release about undeclared fields, so those only get a note.
   const unset = change.unset.filter((name) => change.added.includes(name));
   const mayLose = (gone.length > 0 && added.length > 0) || unset.length > 0;
-  return mayLose ? [new ReplacedCheck(type.name, { gone, added, unset }, setFields)] : [];
+  return mayLose ? [replacedCheck(type.name, { gone, added, unset }, setFields)] : [];
 }
 
 /**
  * Detects an undeclared rename: some fields are gone and others are new. The risk is resolved if the first turn deletes
  * the old fields or sets the new ones. Also reports the new fields without an initialiser that it has not set.
  */
-class ReplacedCheck implements FieldCheck {
-  readonly objects: object[] = [];
-  readonly #className: string;
-  readonly #gone: readonly string[];
-  readonly #added: readonly FieldSlot[];
-  readonly #unset: readonly string[];
-  readonly #setFields: Set<string>;
+function replacedCheck(
+  className: string,
+  fields: { readonly gone: readonly string[]; readonly added: readonly FieldSlot[]; readonly unset: readonly string[] },
+  setFields: Set<string>,
+): FieldCheck {
+  const objects: object[] = [];
   /** For each new field, what each object got from the initialiser. */
-  #initial: readonly { readonly values: readonly unknown[]; readonly sizes: readonly number[] }[] = [];
-
-  constructor(
-    className: string,
-    { gone, added, unset }: { gone: readonly string[]; added: readonly FieldSlot[]; unset: readonly string[] },
-    setFields: Set<string>,
-  ) {
-    this.#unset = unset;
-    this.#setFields = setFields;
-    this.#className = className;
-    this.#gone = gone;
-    this.#added = added;
-  }
-
-  watch(): void {
-    this.#initial = this.#added.map((field) => {
-      const values = this.objects.map((object) => readField(object, field));
+  let initial: readonly { readonly values: readonly unknown[]; readonly sizes: readonly number[] }[] = [];
+  const watch = (): void => {
+    initial = fields.added.map((field) => {
+      const values = objects.map((object) => readField(object, field));
       return { values, sizes: values.map(sizeOf) };
     });
-  }
-
-  find(): FoundRisk[] {
-    const added = this.#added.filter((field, i) => !this.#wasSet(field, i)).map(({ name }) => name);
-    for (const { name } of this.#added) if (!added.includes(name)) this.#setFields.add(`${this.#className} ${name}`);
-    const loses = (object: object, name: string): boolean =>
-      Object.hasOwn(object, name) && (object as Properties)[name] !== undefined;
-    const gone = this.#gone.filter((name) => this.objects.some((object) => loses(object, name)));
-    const unset = added.filter((name) => this.#unset.includes(name));
-    const losing = this.objects.filter((object) => gone.some((name) => loses(object, name)));
-    const className = this.#className;
-    return [
-      { risk: { className, kind: "replaced", gone, added }, objects: added.length > 0 ? losing : [] },
-      { risk: { className, kind: "unset", added: unset }, objects: unset.length > 0 ? this.objects : [] },
-    ];
-  }
-
-  #wasSet(field: FieldSlot, index: number): boolean {
-    const { values, sizes } = this.#initial[index]!;
-    return this.objects.some((object, i) => {
+  };
+  const wasSet = (field: FieldSlot, index: number): boolean => {
+    const { values, sizes } = initial[index]!;
+    return objects.some((object, i) => {
       const value = readField(object, field);
       return !Object.is(value, values[i]) || sizeOf(value) !== sizes[i];
     });
-  }
+  };
+  const loses = (object: object, name: string): boolean =>
+    Object.hasOwn(object, name) && (object as Properties)[name] !== undefined;
+  const find = (): FoundRisk[] => {
+    const added = fields.added.filter((field, i) => !wasSet(field, i)).map(({ name }) => name);
+    for (const { name } of fields.added) if (!added.includes(name)) setFields.add(`${className} ${name}`);
+    const gone = fields.gone.filter((name) => objects.some((object) => loses(object, name)));
+    const unset = added.filter((name) => fields.unset.includes(name));
+    const losing = objects.filter((object) => gone.some((name) => loses(object, name)));
+    return [
+      { risk: { className, kind: "replaced", gone, added }, objects: added.length > 0 ? losing : [] },
+      { risk: { className, kind: "unset", added: unset }, objects: unset.length > 0 ? objects : [] },
+    ];
+  };
+  return { objects, watch, find };
 }
 
 function sizeOf(value: unknown): number {

@@ -69,7 +69,7 @@ export class Growth {
       const kind = this.#kinds[i];
       setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makeCollection(kind, this.#shapes));
     }
-    for (const { record, positions, values } of this.#privates) setPrivates(record, object, positions, values);
+    for (const privates of this.#privates) setPrivates(object, privates);
     if (this.#dropped !== undefined) droppedValues.set(object, { ...this.#dropped, ...droppedValues.get(object) });
   }
 
@@ -81,7 +81,7 @@ export class Growth {
   /** Call it in the turn whose patch says what the objects got. */
   get stored(): StoredGrowth {
     const like = makeBare(this.to.record!) as Properties;
-    for (const { record, positions, values } of this.#privates) setPrivates(record, like, positions, values);
+    for (const privates of this.#privates) setPrivates(like, privates);
     for (const key of this.from.keys) setOwn(like, key, null);
     for (let i = 0; i < this.#keys.length; i++) {
       const kind = this.#kinds[i];
@@ -91,12 +91,7 @@ export class Growth {
   }
 }
 
-function setPrivates(
-  { info }: ClassRecord,
-  object: object,
-  positions: readonly number[],
-  values: readonly unknown[],
-): void {
+function setPrivates(object: object, { record: { info }, positions, values }: NewPrivates): void {
   const all = info!.privates!.get(object);
   for (let i = 0; i < positions.length; i++) all[positions[i]!] = values[i];
   info!.privates!.set(object, all);
@@ -105,15 +100,14 @@ function setPrivates(
 /** Returns the private fields of today's class that are in images of `to`, but not of `from`. */
 function newPrivates(from: Shape, to: Shape, source: object): NewPrivates[] {
   return to.record!.withPrivates.flatMap((record) => {
-    const [before, after] = [from, to].map((shape) => storedPrivates(shape, record).names) as [Names, Names];
+    const before = storedPrivates(from, record).names;
+    const after = storedPrivates(to, record).names;
     const { names, get } = record.info!.privates!;
     const positions = [...names.keys()].filter((i) => after.has(names[i]!) && !before.has(names[i]!));
     const all = positions.length === 0 ? [] : get(source);
     return positions.length === 0 ? [] : [{ record, positions, values: positions.map((position) => all[position]) }];
   });
 }
-
-type Names = ReadonlyMap<string, string>;
 
 function makeCollection(kind: CollectionKind, shapes: ShapeTable): object {
   const collection = emptyOf(kind);

@@ -10,6 +10,7 @@ import { LoadedObjects, noImage } from "./loaded-objects.ts";
 
 const pageIds = 256;
 const placeholder = 0;
+const newPage = (): Float64Array => new Float64Array(pageIds);
 
 export class LastUses extends LoadedObjects {
   /** The turns by ID, in pages outside the engine's heap. */
@@ -24,12 +25,7 @@ export class LastUses extends LoadedObjects {
   }
 
   override find(id: number): number {
-    const number = Math.floor(id / pageIds);
-    let page = this.#pages.get(number);
-    if (page === undefined) {
-      page = new Float64Array(pageIds);
-      this.#pages.set(number, page);
-    }
+    const page = this.#pages.getOrInsertComputed(Math.floor(id / pageIds), newPage);
     page[id % pageIds] = this.#currentTurn();
     return placeholder;
   }

@@ -4,7 +4,6 @@
  * so the new image needs no shape that the log lacks.
  */
 import { Reader } from "../../codec/reader.ts";
-import { tag } from "../../codec/tags.ts";
 import { Writer } from "../../codec/writer.ts";
 import { type ImagedHeap, ImageWriter } from "../images/image-writer.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -73,10 +72,7 @@ export class SubgraphEditor extends ImageWriter {
     const known = this.#ids.get(object);
     if (known !== undefined) return this.writeId(known);
     const shared = this.#placeholders.get(object);
-    if (shared !== undefined) {
-      this.writer.u8(tag.shared);
-      return this.writer.uint(shared);
-    }
+    if (shared !== undefined) return this.writeShared(shared);
     const shape = this.#shapeOf.get(object);
     if (shape === undefined) return super.writeNew(object);
     this.#ids.set(object, this.#ids.size + 1);

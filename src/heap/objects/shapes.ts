@@ -17,27 +17,9 @@ import { requireLastingNames, hasLastingNames, noteOfTwin } from "../classes/las
 import { classEntryOf, keysOf } from "./constant-definition.ts";
 import { UnusedNames } from "./unused-names.ts";
 
-export type Kind =
-  | "denseArray"
-  | "array"
-  | "map"
-  | "set"
-  | "date"
-  | "regexp"
-  | "arrayBuffer"
-  | "typedArray"
-  | "error"
-  | "dictionary"
-  | "nullDictionary"
-  | "object"
-  | "nullObject"
-  | "instance"
-  /** In patches only: the changes that a turn made in an object. No object itself has such a kind. */
-  | "arrayChanges"
-  | "dictionaryChanges"
-  | "byteChanges";
+export type Kind = (typeof fixedKinds)[number] | "object" | "nullObject" | "instance";
 
-const fixedKinds: readonly Kind[] = [
+const fixedKinds = [
   "denseArray",
   "array",
   "map",
@@ -49,10 +31,11 @@ const fixedKinds: readonly Kind[] = [
   "error",
   "dictionary",
   "nullDictionary",
+  // In patches only: the changes that a turn made in an object. No object itself has such a kind.
   "arrayChanges",
   "dictionaryChanges",
   "byteChanges",
-];
+] as const;
 export type DefinedKind = Exclude<Kind, "arrayChanges" | "dictionaryChanges" | "byteChanges">;
 export const firstPropertyShape = 16;
 
@@ -197,12 +180,8 @@ export class Shape {
     this.record = record;
     this.keys = keys;
     this.integrity = integrity;
-    this.prototype =
-      record !== undefined
-        ? record.type.prototype
-        : kind === "nullObject" || kind === "nullDictionary"
-          ? null
-          : Object.prototype;
+    const isBare = kind === "nullObject" || kind === "nullDictionary";
+    this.prototype = record?.type.prototype ?? (isBare ? null : Object.prototype);
     this.isCurrent =
       record === undefined ||
       record instanceof StandInRecord ||
@@ -223,7 +202,7 @@ export class Shape {
       attributes === "" &&
       this.isCurrent &&
       // An object whose class has other notes now gets the new ones when it is written again.
-      (record?.info?.notes === undefined || sameClasses(classes, classesOf(record))) &&
+      hasCurrentNotes(record, classes) &&
       hasKeys(Object.create(this.prototype) as object, []) &&
       // After a delete, reading such a key would find the inherited member.
       !keys.some((key) => this.prototype !== null && key in this.prototype) &&
@@ -486,7 +465,7 @@ export class ShapeTable {
     let shape = new Shape(this.#heap, number, definition);
     // A class that changed since gets a new shape when its objects are written again, and so do new objects if the
     // class has other notes.
-    if (shape.isCurrent && (record?.info?.notes === undefined || sameClasses(classes, classesOf(record)))) {
+    if (shape.isCurrent && hasCurrentNotes(record, classes)) {
       const slot = this.#slotOf(kind, record);
       const text = slotText(kind, keys, integrity, attributes);
       shape = asPlanned(shape, slot.planned?.get(text));
@@ -538,6 +517,10 @@ function classesOf(record: ClassRecord | undefined): StoredClass[] {
     if (privates.length + fields.length > 0) stored.push({ className: name, privates, fields });
   }
   return stored;
+}
+
+function hasCurrentNotes(record: ClassRecord | undefined, classes: readonly StoredClass[]): boolean {
+  return record?.info?.notes === undefined || sameClasses(classes, classesOf(record));
 }
 
 function sameClasses(a: readonly StoredClass[], b: readonly StoredClass[]): boolean {

@@ -50,7 +50,7 @@ export class OutboxStorage {
    * its peer are refused when they run.
    */
   #noteCrowded(): void {
-    const { crowded, softBytes } = this.#watch;
+    const { crowded, limits } = this.#watch;
     for (const outbox of crowded) {
       if (this.#full.has(outbox)) continue;
       this.#full.add(outbox);
@@ -63,7 +63,7 @@ export class OutboxStorage {
       });
     }
     for (const outbox of this.#full) {
-      if (outbox.weightBytes > softBytes / 2) continue;
+      if (outbox.weightBytes > limits.softBytes / 2) continue;
       this.#full.delete(outbox);
       this.#note({
         level: "info",

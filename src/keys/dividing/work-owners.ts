@@ -7,7 +7,6 @@ import { DurablePromise, pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
 import { upkeepService, splitHandler } from "../../base/service-key.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import { idOf, shapeIn } from "../../heap/objects/mark.ts";
 import { keyToWake } from "../../turn/running/upkeep-messages.ts";
 import { readLetter } from "../../turn/state/letter-inputs.ts";
@@ -27,6 +26,7 @@ import { allServices, findService, indexServiceNames, nameOfService } from "../.
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { isHeldLetter, promiseOfLetter } from "../../turn/work/letter-view.ts";
 import { isLeaving } from "../../turn/current/routes.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 export interface DivisionPlan {
   /** The name of the whole node. */

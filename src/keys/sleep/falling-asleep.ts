@@ -271,7 +271,7 @@ export class FallingAsleep {
     const sharedRoot = roots.find((root) => !this.#sharing.isExclusive(root));
     if (sharedRoot !== undefined) return this.#noteStuck("shared", name, sharedRoot);
     this.#image.reset();
-    const objects = this.#images.write(this.#image, roots);
+    const objects = this.#images.write(roots);
     if (objects === undefined) return undefined;
     const tie = objects.find((object) => !this.#canLeave(object));
     if (tie !== undefined) return this.#noteStuck("shared", name, tie);

@@ -105,7 +105,7 @@ export async function followLog(
   }
   const found = openLog(known);
   follower.catchUp();
-  follower.loader.prepare();
+  follower.loader.heap.prepare();
   if (kernel.view.executed !== found.lastTurn) throw writer.diverged();
   return { found, effects: follower.finish(found, atStart()) };
 }

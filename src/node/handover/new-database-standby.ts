@@ -286,7 +286,7 @@ export class Standby implements Predecessor {
   #openReads(kernel: Kernel, follower: KernelFollower, onNote: (note: Note) => void): void {
     // The code of another version may expect other data.
     const isOther = this.#changesVersion(kernel, follower);
-    if (!isOther && follower.loader.show()) {
+    if (!isOther && follower.loader.heap.show()) {
       this.#reads ??= new StandbyReads(kernel, follower.loader);
       return;
     }

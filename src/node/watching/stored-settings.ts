@@ -3,8 +3,8 @@
  * later value of the variable would be ignored without a word. Changes nothing.
  */
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 const remedy =
   "Read the variable in a constant of the module, which each start does again. To change what is stored, send the service a message.";

@@ -47,7 +47,7 @@ export class LongLog {
     for (const { bytes, lastTurn } of log.entries()) {
       scanner.records(bytes);
       // A log without a snapshot has a state only after its first entry.
-      this.#uses ??= scanner.noteUsesOnly();
+      this.#uses ??= scanner.heap.noteUsesOnly();
       this.#lastTurn = lastTurn;
     }
   }
@@ -64,7 +64,7 @@ export class LongLog {
       remainingBytes -= entry.bytes.length;
       if (remainingBytes > 0) continue;
       loader.dropGarbage(this.#uses!);
-      remainingBytes = Math.max(minIntervalBytes, intervalBytesPerObject * loader.objectCount);
+      remainingBytes = Math.max(minIntervalBytes, intervalBytesPerObject * loader.heap.objectCount);
     }
   }
 }

@@ -2,13 +2,13 @@
  * Finds a call that has outlasted a restore, although no handler of its callee will answer it. It searches the callee's objects for the
  * origin of the request, and does not read the tables with which the nodes have decided to keep the call.
  */
-import { childrenOfObject } from "../../heap/heap.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import { DeferredState, type NodeState } from "../../turn/state/node-state.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import { formatTarget } from "../world/format-values.ts";
 import { sleepersOf } from "../world/sleeper-mirror.ts";
 import { wholeTables } from "../world/whole-state.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 export const keptCallsHaveHandlers = "a call that outlasts a restore has a handler";
 

@@ -6,7 +6,6 @@ import { createHash } from "node:crypto";
 import { MaceKenError } from "../../base/error.ts";
 import { asText } from "../../base/visible-text.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
 import { moduleWrites } from "../../heap/module-writes.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { handlerOf, taskOf, type TurnInput } from "../../turn/contract/turn-input.ts";
@@ -15,6 +14,7 @@ import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-st
 import { everyService, wholeTables } from "../world/whole-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { TappedTurn } from "../machines/kernel-tap.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 /** The first test for a circle begins after so many turns, and each further one after twice as many as the one before. */
 const firstTestTurns = 250_000;

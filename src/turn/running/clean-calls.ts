@@ -11,7 +11,7 @@ import type { MaceKenError } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
-import { childrenOfObject, type Heap } from "../../heap/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import { isPersistent, isStored } from "../../heap/objects/mark.ts";
 import { asDroppedError } from "../../service/refusal-texts.ts";
 import { type Origin, ReplyState, TimerState } from "../state/node-state.ts";
@@ -21,6 +21,7 @@ import { TimedPromise } from "../state/timed-promises.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import type { NewKey } from "../current/entered-keys.ts";
 import { sendOutcome } from "../current/answers.ts";
+import { childrenOfObject } from "../../heap/classes/children.ts";
 
 /** How many objects in a call's variables are tracked. A change of any further one counts as a change of the service. */
 const maxLocals = 1_000;

@@ -83,39 +83,22 @@ function findLostIn(state: NodeState, staying: StayingServices, work: StoredWork
     return findMethod(service, method) === undefined ? { where: `${name}.${method}`, isOfRemoved: false } : undefined;
   };
   const lost: LostWork[] = [];
-  const add = (
-    id: number,
-    missed: Missing | undefined,
-    what: (where: string) => string,
-    park: (turn: ActiveTurn, where: string) => void,
-    owner?: object,
-  ): void => {
-    if (missed === undefined) return;
-    const { where, isOfRemoved } = missed;
-    lost.push({ id, what: what(where), isOfRemoved, owner, park: (turn) => park(turn, where) });
-  };
   for (const timer of work.timers) {
     // The first turn drops the timers that an earlier release has kept for ended keys.
     const hasEnded = state.keyed !== undefined && !staying.has(timer.service) && !isNamed(state, timer.service);
     if (timer.service instanceof TimedPromise || hasEnded) continue;
     const missed = missing(timer.service, timer.method);
-    add(
-      timer.id,
-      missed,
-      (where) => `timer ${where}`,
-      (turn, where) => parkTimer(turn, timer, where),
-      timer.service,
-    );
+    if (missed === undefined) continue;
+    const { where, isOfRemoved } = missed;
+    const park: LostWork["park"] = (turn) => parkTimer(turn, timer, where);
+    lost.push({ id: timer.id, what: `timer ${where}`, isOfRemoved, owner: timer.service, park });
   }
   for (const reply of work.calls) {
     const missed = reply.service === null ? undefined : missing(reply.service, reply.method);
-    add(
-      reply.call,
-      missed,
-      (where) => `callback ${where} of ${reply.what}`,
-      (turn, where) => parkContinuation(turn, reply, where),
-      reply.service ?? undefined,
-    );
+    if (missed === undefined) continue;
+    const { where, isOfRemoved } = missed;
+    const park: LostWork["park"] = (turn) => parkContinuation(turn, reply, where);
+    lost.push({ id: reply.call, what: `callback ${where} of ${reply.what}`, isOfRemoved, owner: reply.service!, park });
   }
   const missingOf = (request: RequestMessage): Missing | undefined => {
     const service = findService(state, request.service);
@@ -125,34 +108,29 @@ function findLostIn(state: NodeState, staying: StayingServices, work: StoredWork
     }
     return service === undefined ? ofRemoved(request.service, request.method) : missing(service, request.method);
   };
-  for (const [id, request] of work.deferred ?? [])
-    add(
-      id,
-      missingOf(request),
-      (where) => `deferred message ${where}`,
-      (turn, where) => parkRequest(turn, state.deferred, id, request, `the deferred message's method ${where}`),
-    );
+  for (const [id, request] of work.deferred ?? []) {
+    const missed = missingOf(request);
+    if (missed === undefined) continue;
+    const { where, isOfRemoved } = missed;
+    const code = `the deferred message's method ${where}`;
+    const park: LostWork["park"] = (turn) => parkRequest(turn, state.deferred, id, request, code);
+    lost.push({ id, what: `deferred message ${where}`, isOfRemoved, park });
+  }
   for (const [id, message] of work.local ?? []) {
     if (!("request" in message)) continue;
-    const { request } = message;
-    add(
-      id,
-      missingOf(request),
-      (where) => `message to itself ${where}`,
-      (turn, where) =>
-        parkRequest(turn, state.local, id, request, `the method ${where} of a message of the node to itself`),
-    );
+    const missed = missingOf(message.request);
+    if (missed === undefined) continue;
+    const { where, isOfRemoved } = missed;
+    const code = `the method ${where} of a message of the node to itself`;
+    const park: LostWork["park"] = (turn) => parkRequest(turn, state.local, id, message.request, code);
+    lost.push({ id, what: `message to itself ${where}`, isOfRemoved, park });
   }
   for (const call of work.suspended ?? []) {
     const { service: name, method } = splitHandler(call.what);
     const service = findService(state, name);
     if (service === undefined || staying.has(service)) continue;
-    add(
-      0,
-      ofRemoved(name, method),
-      (where) => `suspended call ${where}`,
-      (turn) => parkCall(turn, call),
-    );
+    const { where, isOfRemoved } = ofRemoved(name, method);
+    lost.push({ id: 0, what: `suspended call ${where}`, isOfRemoved, park: (turn) => parkCall(turn, call) });
   }
   return lost;
 }

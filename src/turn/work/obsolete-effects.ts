@@ -10,7 +10,7 @@ import { interestIn } from "../../async/wanted-outcomes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { cancellationOfCallee } from "../state/cancellations.ts";
-import { type EffectState, type NodeState, ReplyState } from "../state/node-state.ts";
+import { ReplyState } from "../state/node-state.ts";
 
 /** To be called at the end of a turn, when no function is ready to go on. */
 export function endObsoleteEffects(turn: ActiveTurn): void {
@@ -30,7 +30,7 @@ function end(turn: ActiveTurn, promise: DurablePromise, call: number): void {
   const { state, outputs } = turn;
   // An effect of this turn is not in the table yet.
   const unstarted = turn.sends.effects.find((each) => each.state.call === call);
-  const effect = unstarted?.state ?? effectOfCall(state, call);
+  const effect = unstarted?.state ?? state.effects.values().find((each) => each.call === call);
   if (effect === undefined) return;
   if (unstarted === undefined) {
     state.effects.delete(effect.key);
@@ -42,9 +42,4 @@ function end(turn: ActiveTurn, promise: DurablePromise, call: number): void {
   turn.history?.noteAborted(effect, { ok: false, error });
   settle(promise, false, error);
   noteHandled(promise);
-}
-
-function effectOfCall({ effects }: NodeState, call: number): EffectState | undefined {
-  for (const effect of effects.values()) if (effect.call === call) return effect;
-  return undefined;
 }

@@ -48,11 +48,8 @@ export interface OutdatedArguments extends ArgumentProblem {
   remains(): boolean;
 }
 
-/** A call that is stored under `key` in `table`. */
-interface StoredCall {
+interface PendingCall {
   readonly work: string;
-  readonly table: ReadonlyMap<unknown, unknown>;
-  readonly key: unknown;
   /** Undefined for an effect. */
   readonly service: object | undefined;
   readonly name: string;
@@ -60,6 +57,9 @@ interface StoredCall {
   /** A callback gets an outcome before `args`, a message is validated, and a loop takes the values of an effect. */
   readonly how?: "callback" | "message" | "loop";
 }
+
+/** A call that is stored under `key` in `table`. */
+type StoredCall = PendingCall & { readonly table: ReadonlyMap<unknown, unknown>; readonly key: unknown };
 
 /** A timer or callback of a sleeping key, which is not in the state's tables. */
 export interface StoredMethodCall {
@@ -130,11 +130,7 @@ export function findOutdatedArguments(
     .map(({ found, keys, call }) => ({ ...found, remains: () => keys.some((key) => call.table.has(key)) }));
 }
 
-function examine(
-  call: Omit<StoredCall, "table" | "key">,
-  app: AppDefinition,
-  last: LastOutline,
-): ArgumentProblem | undefined {
+function examine(call: PendingCall, app: AppDefinition, last: LastOutline): ArgumentProblem | undefined {
   const { work, service, name, args, how } = call;
   const callee = service === undefined ? app.effects[name] : findMethod(service, name);
   if (typeof callee !== "function") return undefined;
@@ -163,7 +159,7 @@ function examine(
 }
 
 /** Whether the schemas of a message accept that its first `needed` arguments are not all there. */
-function schemasFill({ how, service, name, args }: Omit<StoredCall, "table" | "key">, needed: number): boolean {
+function schemasFill({ how, service, name, args }: PendingCall, needed: number): boolean {
   const schemas = how === "message" ? entryOf(classOfService(service!), name)?.args : undefined;
   if (schemas === undefined || schemas.length < needed) return false;
   return schemas.slice(args.length, needed).every((schema) => {
@@ -234,11 +230,7 @@ function callOfEffect({ name, args, yielded }: EffectState): Pick<StoredCall, "s
 /** The stored call of work that refers to its service by name. */
 function byName(
   find: ServiceFinder,
-  {
-    service: serviceName,
-    method,
-    args,
-  }: { readonly service: string; readonly method: string; readonly args: readonly unknown[] },
+  { service: serviceName, method, args }: Readonly<{ service: string; method: string; args: readonly unknown[] }>,
   position: Omit<StoredCall, "service" | "name" | "args">,
 ): StoredCall[] {
   // A message in part 0 may be on its way to another node.

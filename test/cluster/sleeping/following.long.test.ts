@@ -36,7 +36,7 @@ test("a standby reads the latest state of a sleeping key, and leaves the read to
   const ask = (id: string, method: string) => {
     follower.catchUp();
     follower.prepare();
-    assert.ok(follower.loader.show());
+    assert.ok(follower.loader.heap.show());
     const service = ["branches", "oslo", "accounts", id].join(pathSeparator);
     return reads.answer({ service, method, args: [], via: "http" }, Date.now());
   };

@@ -98,7 +98,7 @@ function standbyOf(definition: unknown, data: string, key: string) {
   const follower = new KernelFollower(kernel, disk, data, readManifest(disk, data)!.salt);
   follower.catchUp();
   follower.prepare();
-  assert.ok(follower.loader.show());
+  assert.ok(follower.loader.heap.show());
   const reads = new StandbyReads(kernel, follower.loader);
   return { reads, follower };
 }
@@ -149,6 +149,6 @@ test("each read of a standby sees volatile fields on which `restarted()` has run
   assert.deepEqual([...ids, ...ids].map(show), [100, 100, 100, 100]);
   await add();
   follower.catchUp();
-  assert.ok(follower.loader.show());
+  assert.ok(follower.loader.heap.show());
   assert.deepEqual([...ids, ...ids].map(show), [200, 200, 200, 200]);
 });

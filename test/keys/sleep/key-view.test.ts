@@ -71,7 +71,7 @@ function nodeWith(placement: Placement): KernelOnFiles {
 
 const readers: Readonly<Record<string, (node: KernelOnFiles) => KernelView>> = {
   "the running kernel": (node) => node.kernel,
-  "a standby": (node) => node.load(planner, (loader) => assert.ok(loader.show())),
+  "a standby": (node) => node.load(planner, (loader) => assert.ok(loader.heap.show())),
   "a kernel without the app": (node) => node.load(app({ version: 1 }), (loader) => loader.finishForInspection()),
 };
 

@@ -73,7 +73,7 @@ test("a standby leaves every selection to the owner, as it does a page, whatever
   const follower = new KernelFollower(kernel, disk, data, readManifest(disk, data)!.salt);
   follower.catchUp();
   follower.prepare();
-  assert.ok(follower.loader.show());
+  assert.ok(follower.loader.heap.show());
   const standby = new StandbyReads(kernel, follower.loader);
   const ask = (name: string) =>
     standby.answer({ service: "farms.--a", method: "read", args: [name], via: "http" }, Date.now());

@@ -4,7 +4,7 @@
  */
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { closeTurn } from "#maceken/heap/changes/barrier.js";
-import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
+import { forgetPackage } from "../../lib/forget-package.ts";
 import type { MachinePorts } from "#maceken/sim/machines/simulated-machine.js";
 import { systemOf, type SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import type { Violation } from "../judge.ts";

@@ -1,6 +1,6 @@
 /** Compiles a program and runs its call on a simulated node. A call that is held is then repaired and retried. */
 import { compileModule } from "#maceken/compile/module/compile-module.js";
-import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
+import { forgetPackage } from "../../lib/forget-package.ts";
 import { app, direct, effect, Rejection, Service } from "#maceken/index.js";
 import type { SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
 import { wholeLetters } from "#maceken/sim/world/whole-state.js";
