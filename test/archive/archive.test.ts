@@ -80,7 +80,7 @@ test("a time means the last turn until then", async () => {
   for (let i = 0; i < 4; i++) {
     await archived.add(2);
     await new Promise((resolve) => setTimeout(resolve, 4));
-    times.push([coreOf(nodeInternals(archived.node).kernel).recorded.now + 1, archived.node.turn]);
+    times.push([coreOf(nodeInternals(archived.node).kernel).recorder.recorded.now + 1, archived.node.turn]);
   }
   await archived.archive();
   await archived.node.stop();

@@ -3,7 +3,7 @@
  * new text where they can (async/moved-frames.ts); for those that cannot, the old text stays.
  */
 import { findMove, type FrameMove } from "#maceken/async/moved-frames.js";
-import { childrenOfObject } from "#maceken/heap/heap.js";
+import { childrenOfObject } from "#maceken/heap/classes/children.js";
 import { isFrameClass } from "#maceken/base/frame-class.js";
 import { classOfInstance, StandInRecord } from "#maceken/heap/classes/class-registry.js";
 import { isSuspended } from "#maceken/async/suspended-calls.js";
