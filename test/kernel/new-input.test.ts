@@ -23,7 +23,7 @@ const named = {
   "kernel/operations.ts": ["operationTurn"],
   "kernel/start/poison-inputs.ts": ["nameOf"],
   "kernel/waiting/retry-lanes.ts": ["#isPending", "queueKeyOf"],
-  "kernel/waiting/turn-queue.ts": ["#laneOf"],
+  "kernel/waiting/turn-queue.ts": ["laneOf"],
   "executor/input-runner.ts": ["run"],
   "turn/running/consume.ts": ["consume"],
   "turn/contract/turn-input.ts": [

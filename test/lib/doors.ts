@@ -290,6 +290,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "stale-volatiles",
     "stored-upkeep",
     "upkeep",
+    "visits",
     "woken-upgrade",
     "work-owners",
   ],

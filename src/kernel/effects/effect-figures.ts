@@ -1,6 +1,6 @@
 /** Describes the queues of effects and their runs for operators. It changes nothing in them. */
 import { countSleepingEffects, findEffectOfSleeper, placeOfEffect } from "../../turn/sorted/effect-entries.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { EffectPause } from "../contract/kernel-input.ts";
 import type { Run, TryHistory } from "./effect-lane.ts";
 import type { EffectQueue } from "./effect-queue.ts";

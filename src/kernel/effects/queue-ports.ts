@@ -1,7 +1,7 @@
 /** What the queues of effects need of their kernel. Only types. */
 import type { EffectState } from "../../turn/state/node-state.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import type { NeedPorts } from "../waiting/work-on-disk.ts";
 import type { ThrownTry } from "../../turn/contract/turn-options.ts";

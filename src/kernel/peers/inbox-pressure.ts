@@ -5,7 +5,7 @@
  * for room in the outbox to that peer always leaves the inbox (kernel/waiting/turn-queue.ts).
  */
 import type { Session } from "../../protocol/session.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 
 /**
  * How often a peer whose connection is not read gets a pong as a heartbeat, so that it does not consider this node

@@ -12,7 +12,7 @@ import { protocolVersion, type Hello } from "../../protocol/frame.ts";
 import { checkGreeting, judgeGreeting, newerWins, type Judgement } from "../../protocol/handshake.ts";
 import { checkKey, type KeyVerdict } from "../../protocol/pinning.ts";
 import type { Session } from "../../protocol/session.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import { endedIncarnations, type ChannelRestarts } from "./channel-restarts.ts";
 import { incarnationTowards } from "../../turn/state/peer-tables.ts";
 

@@ -1,7 +1,7 @@
 /** Counts and logs the messages that do not fit this app, so that its team notices a mismatch too. Nothing here is stored. */
 import type { MaceKenError } from "../../base/error.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 
 const noteIntervalMs = 60_000;

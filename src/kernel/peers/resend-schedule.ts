@@ -14,7 +14,7 @@ import { activeTurn } from "../../turn/running/active-turn.ts";
 import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
 import { mismatchOf, nameOfLetter } from "../../turn/state/letter-inputs.ts";
 import { isRetriedByNode } from "../../turn/work/letter-view.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { takeFirst } from "../../base/first-items.ts";
 import { recallStub, stubCounts, type StubLetter, stubsOnDisk, stubTagOf } from "../../turn/sorted/letter-entries.ts";

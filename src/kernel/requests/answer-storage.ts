@@ -21,7 +21,7 @@ import {
   longAnswerBytes,
 } from "../../turn/state/kept-answers.ts";
 import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 

@@ -23,7 +23,7 @@ import {
 } from "../../turn/state/request-keys.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { IdempotencyMemory } from "./idempotency-memory.ts";

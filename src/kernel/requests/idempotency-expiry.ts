@@ -2,7 +2,7 @@
 import { expireOnDisk, oldestOnDiskAt } from "../../turn/sorted/idempotency-counts.ts";
 import { expireKeys, oldestKeyAt } from "../../turn/state/request-keys.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 
 const intervalMs = 60_000;
 const expiredPerTurn = 10_000;

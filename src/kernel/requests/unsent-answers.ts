@@ -6,7 +6,7 @@
  */
 import { Queue } from "../../base/queue.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 
 /** Smaller answers are not counted, because the memory guard's regular checks notice them in time (memory-use.ts). */
 const minBytes = 4 * 1024;

@@ -1,6 +1,6 @@
 /** What the files of this folder need of their kernel. Only types. */
 import type { Heap } from "../../heap/heap.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { IdempotencyMemory } from "../requests/idempotency-memory.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import type { EffectQueues } from "../effects/effect-queues.ts";

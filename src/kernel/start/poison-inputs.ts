@@ -18,7 +18,7 @@ import { handlerOf, requestOf } from "../../turn/contract/turn-input.ts";
 import type { RebuiltKey } from "../../turn/contract/turn-ports.ts";
 import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
 import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
 import { AssertionFailure } from "../../base/assert.ts";

@@ -5,7 +5,7 @@
  */
 import { span as exactSpan } from "../../base/span.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { KernelContext } from "../contract/kernel-context.ts";
+import type { KernelContext } from "../context/kernel-context.ts";
 import type { KernelClock, TimerShift } from "../time/kernel-clock.ts";
 import type { TimeOfStep } from "../contract/kernel-input.ts";
 import type { RecordedTime } from "../time/time-away.ts";

@@ -1,9 +1,9 @@
 /** What the scheduler and each of its lanes may ask of the kernel. The ports of a lane add the other lanes that it needs. Only types. */
 import type { NodePart } from "../../base/part.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
-import { MemoryUse } from "./memory-use.ts";
-import { OutboxWatch } from "../../protocol/outbox-watch.ts";
-import { NodeState } from "../../turn/state/node-state.ts";
+import type { MemoryUse } from "../context/memory-use.ts";
+import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../../service/note.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 

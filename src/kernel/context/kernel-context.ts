@@ -1,12 +1,12 @@
 /** What every component of a kernel may use of it. The ports of a component add what only that one needs. Only types. */
 import type { TurnExecutor } from "../../executor/executor.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { KernelEffect, Note } from "./kernel-effect.ts";
-import type { KernelCounters, KernelLimits, KernelOptions } from "./kernel-options.ts";
-import { KernelClock } from "../time/kernel-clock.ts";
-import { MemoryUse } from "../waiting/memory-use.ts";
-import { ChannelTable } from "../records/channel-table.ts";
-import { RunLedger } from "../records/run-ledger.ts";
+import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
+import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
+import type { KernelClock } from "../time/kernel-clock.ts";
+import type { MemoryUse } from "./memory-use.ts";
+import type { ChannelTable } from "../records/channel-table.ts";
+import type { RunLedger } from "../records/run-ledger.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 
 export interface KernelContext {
