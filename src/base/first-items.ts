@@ -55,15 +55,14 @@ export class FirstItems<T> {
   }
 }
 
-/** `max` may be Infinity. Only items for which `counts` is true are taken and counted. */
+/** `max` may be Infinity. */
 export function firstItems<T>(
   items: Iterable<T>,
   max: number,
   compare: (a: T, b: T) => number,
-  counts: (item: T) => boolean = () => true,
 ): { readonly first: readonly T[]; readonly count: number } {
   const found = new FirstItems(max, compare);
-  for (const item of items) if (counts(item)) found.add(item);
+  for (const item of items) found.add(item);
   return { first: found.first, count: found.count };
 }
 

@@ -32,7 +32,7 @@ async function main(args: readonly string[]): Promise<number> {
     await print(commandHelp(command));
     return 0;
   }
-  return command.run(parseCommand(command, rest));
+  return (await command.run(parseCommand(command, rest))) ?? 0;
 }
 
 async function find(name: string): Promise<CommandSpec> {

@@ -17,7 +17,7 @@ export function announce(text: string): void {
 }
 
 function focusOn(element: HTMLElement | null | undefined): void {
-  if (element === null || element === undefined) return;
+  if (!element) return;
   if (element.tabIndex < 0) element.tabIndex = -1;
   element.focus();
 }

@@ -1,6 +1,6 @@
 /** The view of the work that waits in the whole node, by sort of input, by queue and by owner. */
 import { formatWaitReasons } from "../observe/format/wait-reasons.ts";
-import type { BacklogReport, QueueReport } from "../observe/state/backlog.ts";
+import type { BacklogReport, QueueReport, OwnerReport } from "../observe/state/backlog.ts";
 import { Status, Table } from "./components.tsx";
 import { bytesText, figure, keyPath, shown, spanText } from "./format.ts";
 import { useAnswer } from "./use-answer.ts";
@@ -18,6 +18,10 @@ function row(name: string, { count, oldestMs, waitsFor }: Omit<QueueReport, "que
       <td>{formatWaitReasons(waitsFor)}</td>
     </tr>
   );
+}
+
+function ownerDetail({ queues, pinnedBytes }: OwnerReport): string {
+  return `in ${Object.keys(queues).join(", ")}; ${bytesText(pinnedBytes ?? 0)} of memory`;
 }
 
 export function BacklogView() {
@@ -49,14 +53,7 @@ export function BacklogView() {
           <h2>Largest owners</h2>
           {answer.isPartial && <p>Too much waits to count it all, so these figures are lower bounds.</p>}
           <Table name="Largest owners" heads={["Owner", ...heads]}>
-            {answer.owners.map((each) => {
-              const queues = Object.keys(each.queues).join(", ");
-              return row(
-                keyPath(each.owner) || "no owner",
-                each,
-                `in ${queues}; ${bytesText(each.pinnedBytes ?? 0)} of memory`,
-              );
-            })}
+            {answer.owners.map((each) => row(keyPath(each.owner) || "no owner", each, ownerDetail(each)))}
           </Table>
         </>
       )}

@@ -111,9 +111,7 @@ export function Button({ isDisabled = false, isIrreversible = false, about, onCl
       class={isIrreversible ? "grave" : ""}
       aria-label={about}
       aria-disabled={isDisabled || undefined}
-      onClick={() => {
-        if (!isDisabled) onClick();
-      }}
+      onClick={isDisabled ? undefined : onClick}
     >
       {children}
     </button>
@@ -229,7 +227,7 @@ export function Answers({ label, confirm }: { readonly label: string; confirm():
   );
 }
 
-export interface OperatorAction {
+interface ActionProps {
   readonly label: string;
   readonly command: Question;
   /** The consequences of an irreversible action, which the operator must confirm. */
@@ -238,13 +236,13 @@ export interface OperatorAction {
   readonly about: string;
   /** The announcement after the action has succeeded. */
   readonly result: string;
+  /** Reloads the view after the action. */
+  done(): Promise<void>;
 }
 
-/** `done` reloads the view after the action. */
-export function ActionButton({ action, done }: { readonly action: OperatorAction; done(): Promise<void> }) {
+export function ActionButton({ label, about, warning, command, result, done }: ActionProps) {
   const popup = useRef<HTMLDialogElement>(null);
   const { isBusy, error, run } = useAction();
-  const { label, about, warning, command, result } = action;
   const act = async (): Promise<void> => {
     await askNode(command);
     announce(result);

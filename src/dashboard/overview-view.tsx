@@ -1,13 +1,16 @@
 /** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
 import type { Attention, LoadPoint, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
-import { KeyTables, SleepTable } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";
-import { added, countOf, mean, p99 } from "./samples.ts";
+import { added, countOf, p99 } from "./samples.ts";
 import { bytesText, counted, figure, keyPath, secondsText, shown, shownWithKeys, spanText } from "./format.ts";
+import { formatListState } from "../observe/format/list-state.ts";
+import type { KeyFigures } from "../observe/state/key-figures.ts";
+import { linkToData } from "./data-view.tsx";
+import { sleepLines } from "../observe/format/sleep-lines.ts";
 
 const maxHandlers = 20;
 
@@ -26,7 +29,7 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
         ) : (
           <ul class="attention">
             {attention.map((each) => (
-              <Notice key={each.what} notice={each} nowMs={atMs} />
+              <Notice key={each.what} {...each} nowMs={atMs} />
             ))}
           </ul>
         )}
@@ -69,12 +72,17 @@ const links: Readonly<Record<NonNullable<Attention["see"]>, string>> = {
 };
 
 function Notice({
-  notice: { level, what, why, remedy, sinceMs, see, timelineOf, next, parts },
+  level,
+  what,
+  why,
+  remedy,
+  sinceMs,
+  see,
+  timelineOf,
+  next,
+  parts,
   nowMs,
-}: {
-  readonly notice: Attention;
-  readonly nowMs: number;
-}) {
+}: Attention & { nowMs: number }) {
   return (
     <li class={level}>
       <h3>
@@ -147,7 +155,7 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
               </th>
               <td class="number">{live(times)}</td>
               <td class="number">{countOf(times).toLocaleString("en")}</td>
-              <td class="number">{secondsText(mean(times))}</td>
+              <td class="number">{secondsText(times.sum / countOf(times))}</td>
               <td class={slowest > 0.1 ? "number slow" : "number"}>
                 {slowest === Infinity ? "over a minute" : secondsText(slowest)}
               </td>
@@ -159,6 +167,61 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
       <p class="soft">
         Since the process started{all.length > maxHandlers && `; ${all.length - maxHandlers} more handlers take less`}.
       </p>
+    </section>
+  );
+}
+
+function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }: { readonly figures: KeyFigures }) {
+  if (kinds.length === 0) return null;
+  return (
+    <section aria-labelledby="kinds">
+      <h2 id="kinds">{lists.length === 0 ? "Kinds" : "Kinds and lists"}</h2>
+      <Table name="Kinds" heads={["Kind", " Keys"]}>
+        {kinds.map(({ name, path, keys }) => (
+          <tr key={path}>
+            <th scope="row">
+              <a href={linkToData({ kind: name })}>
+                <code>{shown(path)}</code>
+              </a>
+            </th>
+            <td class="number">{keys.toLocaleString("en")}</td>
+          </tr>
+        ))}
+      </Table>
+      {erasing.length > 0 && <p>Being erased: {shown(erasing.map(keyPath).join(", "))}</p>}
+      {lists.length > 0 && (
+        <Table name="Lists" heads={["List", "State", " Rows"]}>
+          {lists.map((list) => (
+            <tr key={list.name}>
+              <th scope="row">
+                <a href={linkToData({ list: list.name })}>
+                  <code>{shown(list.name)}</code>
+                </a>{" "}
+                {list.global && <span class="soft">global</span>}
+              </th>
+              <td>{formatListState(list) ?? "complete"}</td>
+              <td class="number">{list.rows.toLocaleString("en")}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </section>
+  );
+}
+
+function SleepTable({ figures: { sleep } }: { readonly figures: KeyFigures }) {
+  if (sleep === undefined) return null;
+  return (
+    <section aria-labelledby="sleep">
+      <h2 id="sleep">Memory and disk</h2>
+      <Table name="Memory and disk" heads={["Figure", "Value"]}>
+        {sleepLines(sleep).map(([label, text]) => (
+          <tr key={label + text}>
+            <th scope="row">{label}</th>
+            <td>{shownWithKeys(text, ...(sleep.stuck ?? []).map(({ example }) => example))}</td>
+          </tr>
+        ))}
+      </Table>
     </section>
   );
 }

@@ -69,13 +69,11 @@ export function PeersView() {
                 {(!answer.ownParts.includes(peer.name) || peer.state === "refused") && (
                   <ActionButton
                     done={again}
-                    action={{
-                      label: "Forget",
-                      about: peer.name,
-                      command: { command: "peers forget", peer: peer.name },
-                      result: `${peer.name} is forgotten`,
-                      warning: `Only if it never comes back, or comes back with older data. Calls that wait for it fail, and ${counted(peer.outboxMessages, "message")} that may not have reached it become dead letters.`,
-                    }}
+                    label="Forget"
+                    about={peer.name}
+                    command={{ command: "peers forget", peer: peer.name }}
+                    result={`${peer.name} is forgotten`}
+                    warning={`Only if it never comes back, or comes back with older data. Calls that wait for it fail, and ${counted(peer.outboxMessages, "message")} that may not have reached it become dead letters.`}
                   />
                 )}
               </td>

@@ -35,7 +35,3 @@ export function p99({ counts }: Pick<TimesOf, "counts">): number {
   }
   return Infinity;
 }
-
-export function mean(times: TimesOf): number {
-  return times.sum / countOf(times);
-}

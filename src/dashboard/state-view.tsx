@@ -98,18 +98,7 @@ type BranchPages = Inspection & { readonly entries?: readonly ValueEntry[]; read
 
 /** The value at a path. Each open branch of the current state is polled, with all its pages. */
 function Branch(location: StateLocation) {
-  const { path, service, turn, part } = location;
-  const question = {
-    command: "inspect",
-    path,
-    service,
-    turn,
-    part,
-    depth: 2,
-    items: pageSize,
-    pending: false,
-    skip: 0,
-  } as const;
+  const question = { command: "inspect", ...location, depth: 2, items: pageSize, pending: false, skip: 0 } as const;
   const pageCount = useRef(1);
   const complete = async (first: Inspection): Promise<BranchPages> => {
     // An entry may move from one page to the next between two requests.
@@ -126,7 +115,7 @@ function Branch(location: StateLocation) {
     }
     return first;
   };
-  const asked = useAnswer<BranchPages>(question, { ...pollingFor(turn), complete });
+  const asked = useAnswer<BranchPages>(question, { ...pollingFor(location.turn), complete });
   const { view, measured, entries, more = 0 } = asked.answer ?? {};
   const showMore = (): void => {
     pageCount.current++;

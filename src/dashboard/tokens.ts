@@ -1,5 +1,5 @@
 /** Keeps the tokens that the user types: until the tab is closed, or in the browser until they sign out, if they choose that. */
-import { isToken } from "../node/operators/find-client.ts";
+import { tokenProblem } from "../node/http/admin-token.ts";
 
 const prefix = "maceken token";
 
@@ -10,7 +10,7 @@ function keyOf(address: string): string {
 
 /** No node has a token that a browser cannot send, or that makes the headers too large for a server. */
 export function canBeToken(text: string): boolean {
-  return isToken(text) && text.length <= 4_096;
+  return tokenProblem(text) === undefined && text.length <= 4_096;
 }
 
 export function tokenAt(address: string): string | undefined {

@@ -45,12 +45,10 @@ function PauseButtons({ effects, paused = [], again }: EffectReports & { again()
             <code>{shown(name)}</code> {isPaused && <b>is paused</b>}{" "}
             <ActionButton
               done={again}
-              action={{
-                label: isPaused ? "Resume effects" : "Pause effects",
-                about: `named ${shown(name)}`,
-                command: { command: isPaused ? "effects resume" : "effects pause", names: [name] },
-                result: `${shown(name)} ${isPaused ? "goes on" : "is paused"}`,
-              }}
+              label={isPaused ? "Resume effects" : "Pause effects"}
+              about={`named ${shown(name)}`}
+              command={{ command: isPaused ? "effects resume" : "effects pause", names: [name] }}
+              result={`${shown(name)} ${isPaused ? "goes on" : "is paused"}`}
             />
           </li>
         );
@@ -81,21 +79,13 @@ interface RetryOrDropProps {
 
 function RetryOrDrop({ list, id, what, canRetry = true, again }: RetryOrDropProps) {
   const { noun, warning } = dropTexts[list];
-  const about = `${noun.toLowerCase()} ${idInPart(id)}, ${what}`;
+  const common = { about: `${noun.toLowerCase()} ${idInPart(id)}, ${what}`, done: again };
   const retry = { command: `${list} retry`, ids: [id] } as const;
   const drop = { command: `${list} drop`, ids: [id] } as const;
   return (
     <>
-      {canRetry && (
-        <ActionButton
-          done={again}
-          action={{ label: "Retry", about, command: retry, result: `${noun} ${id} runs again` }}
-        />
-      )}
-      <ActionButton
-        done={again}
-        action={{ label: "Drop", about, command: drop, result: `${noun} ${id} is dropped`, warning }}
-      />
+      {canRetry && <ActionButton {...common} label="Retry" command={retry} result={`${noun} ${id} runs again`} />}
+      <ActionButton {...common} label="Drop" command={drop} result={`${noun} ${id} is dropped`} warning={warning} />
     </>
   );
 }
@@ -278,13 +268,11 @@ function callCells(call: SuspendedCallReport, again: () => Promise<void>) {
     <td class="actions">
       <ActionButton
         done={again}
-        action={{
-          label: "Cancel",
-          about,
-          command: { command: "frames cancel", id },
-          result: `Call ${idInPart(id)} is cancelled`,
-          warning: `The await throws MK_CANCELLED, so catch and finally blocks run${told}.`,
-        }}
+        label="Cancel"
+        about={about}
+        command={{ command: "frames cancel", id }}
+        result={`Call ${idInPart(id)} is cancelled`}
+        warning={`The await throws MK_CANCELLED, so catch and finally blocks run${told}.`}
       />
       {waitsFor.some((text) => /^(?:reply of|an operator)/.test(text)) && (
         <RedoButton id={id} about={about} done={again} />

@@ -7,7 +7,6 @@ import { isDamage } from "../base/sorted-files.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import { countIdempotencyKeys } from "../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane, type NodeState } from "../turn/state/node-state.ts";
-import { maxOf, merged } from "./state/merged.ts";
 import { countLetters } from "../turn/sorted/letter-entries.ts";
 
 export type KeptCounts = Readonly<ReturnType<typeof countKept>>;
@@ -79,8 +78,4 @@ function exists({ state, keys }: KernelView, owner: string): boolean {
     if (!isDamage(error)) throw error;
     return false;
   }
-}
-
-export function mergeKept(parts: readonly KeptCopies[]): KeptCopies {
-  return merged(parts, { lastAnswerAt: maxOf, keepAnswersMs: maxOf });
 }

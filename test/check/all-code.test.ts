@@ -284,7 +284,7 @@ describe("a message to which every call has failed", () => {
     const definition = worldOf(opened, till("1").callBack());
     const result = await check(definition);
     assert.deepEqual([result.verdict, result.gaps.map(({ kind }) => kind)], ["incomplete", ["failed"]]);
-    const report = reportOf(result, { definition, options: {}, coloured: false });
+    const report = reportOf(result, { definition, options: {} });
     assert.match(report, /^no violation found: .*^every call to tills\.inner failed: MK_DEADLOCK: /ms);
     assert.deepEqual((await simulate(definition, crashLate)).alwaysFailed, result.alwaysFailed);
   });

@@ -48,6 +48,17 @@ test("a program is edited while it runs, at the port that was asked for", async 
   await dev.until(/^shop \| MK_CLASS_MISSING: [\s\S]*press Ctrl-C, `rm -r data\/shop`/m);
 });
 
+test("the name of a node is coloured, and its escape sequences are not shown as text", async () => {
+  const project = new Folder();
+  project.write("stock.ts", stock);
+  const [port] = await freePorts(1);
+  const coloured = project.start(["dev", "shop=stock.ts", "--http", String(port)], { FORCE_COLOR: "1" });
+  await coloured.until(/shop ready/);
+  assert.ok(coloured.stdout.includes("\u001b[36mshop |"), coloured.stdout);
+  assert.doesNotMatch(coloured.stdout, /u001b/);
+  await coloured.kill("SIGINT");
+});
+
 test("a process starts again whatever signal ended it, also while it was still starting", async () => {
   const waits = `import { existsSync } from "node:fs";
     console.log("process", process.pid);

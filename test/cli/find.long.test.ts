@@ -285,12 +285,11 @@ test("messages that wait on the disk are found", async () => {
 test("hits are bounded, turns run during a search, and a search that ends early says so", async () => {
   await orders.client("orders").remind(20_000);
   const { kernel } = nodeInternals(orders);
-  const node = { kernel: kernel.view };
-  const { hits, more } = await findWaiting(node, matchingWord("reminder"), 60_000);
+  const { hits, more } = await findWaiting(kernel.view, matchingWord("reminder"), 60_000);
   assert.deepEqual([hits.length, more], [20, ["timer"]]);
   let hasPaused = false;
   setImmediate(() => (hasPaused = true));
-  await findWaiting(node, matchingWord("nowhere"), 60_000);
+  await findWaiting(kernel.view, matchingWord("nowhere"), 60_000);
   assert.ok(hasPaused);
-  assert.match((await findWaiting(node, matchingWord("nowhere"), 0)).gaps.join(), /too many timers/);
+  assert.match((await findWaiting(kernel.view, matchingWord("nowhere"), 0)).gaps.join(), /too many timers/);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Histogram } from "#maceken/base/histogram.js";
 import { bytesText, shown, spanText } from "../../src/dashboard/format.ts";
-import { added, mean, p99, withSample } from "../../src/dashboard/samples.ts";
+import { added, countOf, p99, withSample } from "../../src/dashboard/samples.ts";
 
 type Overview = Parameters<typeof withSample>[1];
 const sampleAt = (second: number, uptimeMs = second * 1_000) => ({ atMs: second * 1_000, uptimeMs }) as Overview;
@@ -23,7 +23,7 @@ test("the percentile and the mean are those of the turns between two samples", (
   for (const ms of [...Array.from({ length: 199 }, () => 2), 402]) histogram.add(ms);
   const between = added(first, sample());
   assert.equal(p99(between), 0.005);
-  assert.equal(mean(between).toFixed(6), "0.004000");
+  assert.equal((between.sum / countOf(between)).toFixed(6), "0.004000");
 });
 
 test("sizes and times get a unit, and a user's text cannot hide or reverse the text beside it", () => {

@@ -480,7 +480,7 @@ describe('a failure with `failure: "hold"`', () => {
     const { test, a, b } = depots();
     a.ask("depot.ask", ["mendAfterSleep", "radio"]);
     test.pass(10_000);
-    const [report] = suspendedCallReports(b.kernel.state, 0, 1).calls;
+    const [report] = suspendedCallReports(b.kernel.state, 1).calls;
     assert.match(suspendedCallText(report!), /waits for an operator, because it has failed/);
     for (const { promise } of waitingCalls(b.kernel.state))
       test.world.operate(b.node, { kind: "cancelCall", id: idOf(promise) });

@@ -453,7 +453,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "missing-parts",
     "narrowed-turn",
     "notes",
-    "own-parts",
     "part-metrics",
     "pauses",
     "peers",

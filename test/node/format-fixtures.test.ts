@@ -149,7 +149,7 @@ for (const release of releases()) {
     // Parameters that the rest of a call does not need are kept since 0.2.0, for a changed text of the function.
     const ofPlace = `item left lengths part${release.version === "0.1.0" ? "" : " parts who"}`;
     assert.deepEqual(
-      suspendedCallReports(state, 0, 10).calls.map(({ what, functions }) => [
+      suspendedCallReports(state, 10).calls.map(({ what, functions }) => [
         what,
         functions.length,
         Object.keys(functions[0]!.locals).sort().join(" "),

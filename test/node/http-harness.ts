@@ -29,7 +29,7 @@ export async function startEdge(
     name: "shop",
     notReady: () => undefined,
     ask: async () => "{}",
-    metrics: () => ({ contentType: "text/plain; version=0.0.4", body: "maceken_up 1\n" }),
+    metrics: () => "maceken_up 1\n",
     submit: async (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void) => {
       submitted.push(request);
       answered(await submit(request));

@@ -310,6 +310,8 @@ test("probes and metrics", async () => {
   ready = true;
   assert.deepEqual(await get("/readyz"), [200, "ready\n"]);
   assert.deepEqual(await get("/metrics"), [200, "maceken_up 1\n"]);
+  const metrics = await fetch(`${edge.url}/metrics`, { method: "HEAD" });
+  assert.match(metrics.headers.get("content-type")!, /^text\/plain; version=0\.0\.4/);
   const head = await fetch(`${edge.url}/livez`, { method: "HEAD" });
   assert.equal(head.status, 200);
 });

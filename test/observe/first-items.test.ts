@@ -5,11 +5,10 @@ import { firstItems } from "#maceken/base/first-items.js";
 
 test("the first items and their count are right for any size of a page", () => {
   const numbers = Array.from({ length: 10_007 }, (_, i) => (i * 7_919) % 10_007);
-  const counts = (n: number): boolean => n >= 100;
-  const sorted = numbers.filter(counts).sort((a, b) => a - b);
+  const sorted = numbers.toSorted((a, b) => a - b);
   for (const max of [0, 1, 1_000, 20_000, Infinity])
     assert.deepEqual(
-      firstItems(numbers, max, (a, b) => a - b, counts),
+      firstItems(numbers, max, (a, b) => a - b),
       { first: sorted.slice(0, max), count: sorted.length },
     );
 });

@@ -24,7 +24,7 @@ test("a large join is described by its total, and a small one by what it waits f
   node.ask("poll.ask", [1_500, 300]);
   node.ask("poll.ask", [2, 1]);
   world.pass(10);
-  const { calls } = suspendedCallReports(node.kernel.state, 0, 10);
+  const { calls } = suspendedCallReports(node.kernel.state, 10);
   assert.match(suspendedCallText(calls[0]!), /waits for 1,200 of 1,500 answers, such as an event\n/);
   assert.deepEqual(
     calls.map(({ waitsFor, join }) => waitText(waitsFor, join)),

@@ -8,7 +8,7 @@ import { newKernel } from "../../scripts/reference/metrics-page.ts";
 import { Histograms } from "#maceken/base/histogram.js";
 import { nameOfKey } from "#maceken/base/service-key.js";
 import { app } from "#maceken/index.js";
-import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
+import { metricsText } from "#maceken/observe/state/metrics.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import type { MetricCounts } from "#maceken/service/metric-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
@@ -19,8 +19,7 @@ const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?
 test("every line is a comment or a sample, every metric is announced once", async () => {
   const kernel = newKernel();
   kernel.channels.getOrCreate("alice");
-  const { contentType, body } = metricsOf(kernel, { unanswered: 3, hasBackpressure: false });
-  assert.match(contentType, /^text\/plain; version=0\.0\.4/);
+  const body = metricsText(kernel, { unanswered: 3, hasBackpressure: false });
   assert.ok(body.endsWith("\n"));
   const types = new Map<string, number>();
   for (const line of body.trimEnd().split("\n")) {

@@ -35,7 +35,7 @@ function nodeWith(members: string): TestNode {
 
 /** For each call: the hours between the first turn and the beginning of each of its waits. */
 function hoursOf(a: TestNode, startMs: number): number[][] {
-  const { calls } = suspendedCallReports(a.kernel.state, 0, 10);
+  const { calls } = suspendedCallReports(a.kernel.state, 10);
   return calls.map(({ waits }) => waits!.map(({ since }) => Math.round((Date.parse(since!) - startMs) / hourMs)));
 }
 
@@ -50,7 +50,7 @@ test("a wait has its own age, and not that of its handler, its event or another 
   a.test.pass(5 * hourMs);
   a.restart();
   assert.deepEqual(hoursOf(a, since), [[1], [3, 4, 3]]);
-  const [handler, job] = suspendedCallReports(a.kernel.state, 0, 10).calls;
+  const [handler, job] = suspendedCallReports(a.kernel.state, 10).calls;
   assert.deepEqual([Date.parse(handler!.since!), job!.since, job!.waitingSince], [since, null, job!.waits![0]!.since]);
 });
 
@@ -62,7 +62,7 @@ for (const wait of ["this.gate", 'this.turn.sleep("2 h")'])
     a.test.pass(2 * hourMs);
     a.value("job.open");
     a.test.pass(hourMs);
-    assert.match(suspendedCallReports(a.kernel.state, 0, 1).calls[0]!.waitsFor[0]!, /^an operator/);
+    assert.match(suspendedCallReports(a.kernel.state, 1).calls[0]!.waitsFor[0]!, /^an operator/);
     assert.deepEqual(hoursOf(a, startMs), [[2]]);
   });
 

@@ -104,7 +104,7 @@ describe("an event", () => {
     test.pass(10);
     a.restart();
     assert.deepEqual(
-      suspendedCallReports(a.kernel.state, 0, 10).calls.map(({ waitsFor }) => waitsFor),
+      suspendedCallReports(a.kernel.state, 10).calls.map(({ waitsFor }) => waitsFor),
       [["an event"], ["an event"]],
     );
     test.pass(2000);

@@ -12,7 +12,6 @@ import { countText } from "../command/output.ts";
 export interface ReportFacts {
   readonly definition: Pick<WorldDefinition, "properties" | "constraint" | "symmetric" | "mayWaitForever">;
   readonly options: CheckOptions;
-  readonly coloured: boolean;
 }
 
 /** Below this number, bytes per state mean nothing, because the checker's tables have a minimum size. */
@@ -36,23 +35,17 @@ const headings: Readonly<Record<Verdict, string>> = {
 
 export function reportOf(result: CheckResult, facts: ReportFacts): string {
   const { violation } = result;
-  const paint = (style: "red" | "green" | "bold", text: string): string =>
-    facts.coloured ? styleText(style, text) : text;
   const pieces = [figures(result, facts) + formatDeployment(result.deployment)];
   if (violation === undefined) {
     const heading = isOnlyConstrained(result) ? headings.holds : headings[result.verdict];
     pieces.push(
-      `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${formatEnding(result, facts)}\n${propertyList(facts)}${formatGaps(result)}${formatGrowth(result)}${formatUnreached(result.unreached, result)}`,
+      `${styleText(result.verdict === "holds" ? "green" : "bold", heading)}: ${formatEnding(result, facts)}\n${propertyList(facts)}${formatGaps(result)}${formatGrowth(result)}${formatUnreached(result.unreached, result)}`,
     );
   } else {
     const { property, what, trace, ...marks } = violation;
-    const [first, ...stack] = visibleText(what).split("\n");
-    const told = [
-      `${paint("red", "violated")}: ${paint("bold", property)}`,
-      `  ${first!}`,
-      ...stack.map((line) => `  ${line}`),
-    ].join("\n");
-    pieces.push(`${told}\n`);
+    pieces.push(
+      formatBlock(`${styleText("red", "violated")}: ${styleText("bold", property)}`, visibleText(what).split("\n")),
+    );
     if (trace.length === 0)
       return [
         ...pieces,
@@ -60,9 +53,10 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
         ...(marks.advice ?? []),
       ].join("\n");
     pieces.push(traceTable({ steps: trace, ...marks }));
-    if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
-      pieces.push(`${countText(trace.length - 1, "turn")}: no shorter trace leads to a violation\n`);
-    else pieces.push(`${countText(trace.length - 1, "turn")}\n`);
+    const isShortest = result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined;
+    pieces.push(
+      `${countText(trace.length - 1, "turn")}${isShortest ? ": no shorter trace leads to a violation" : ""}\n`,
+    );
   }
   return pieces.join("\n");
 }
@@ -129,9 +123,15 @@ function formatGaps({ gaps, closer }: CheckResult): string {
 }
 
 function formatGrowth({ grows = [], repeats = [] }: CheckResult): string {
-  const list = (heading: string, lines: readonly string[]): string =>
-    lines.length === 0 ? "" : `${heading}:\n${lines.map((line) => `  ${line}\n`).join("")}`;
-  return list("what goes on for ever", repeats) + list("what grows from state to state, and may have no end", grows);
+  return (
+    formatBlock("what goes on for ever:", repeats) +
+    formatBlock("what grows from state to state, and may have no end:", grows)
+  );
+}
+
+/** The lines, indented below their title. Empty if there are none. */
+export function formatBlock(title: string, lines: readonly string[]): string {
+  return lines.length === 0 ? "" : `${title}\n${lines.map((line) => `  ${line}\n`).join("")}`;
 }
 
 /** Lists the `sometimes` properties that never held, and the handlers that never ran or always failed. */
@@ -153,18 +153,14 @@ export function formatAlwaysFailed(failed: readonly FailedMessage[]): string {
 }
 
 function propertyList({ definition: { properties, mayWaitForever } }: ReportFacts): string {
-  const kinds = {
-    always: "always",
-    sometimes: "sometimes",
+  const kinds: Record<string, string> = {
     step: "every step",
-    linearizable: "linearizable",
-    eventually: "eventually",
     leadsTo: "leads to",
     eventuallyAlways: "eventually always",
-  } as const;
+  };
   const always = [noHandlerThrows, ...(mayWaitForever ? [] : [everythingEnds])];
   return [
-    ...properties.map(({ kind, name }) => `  ${kinds[kind]}: ${name}\n`),
+    ...properties.map(({ kind, name }) => `  ${kinds[kind] ?? kind}: ${name}\n`),
     ...always.map((name) => `  always: ${name}\n`),
   ].join("");
 }

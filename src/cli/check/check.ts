@@ -5,6 +5,7 @@
  */
 import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { randomInt } from "node:crypto";
+import { constants } from "node:os";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
 import { type RealCall, realCallsIn } from "../../check/commit/real-calls.ts";
@@ -19,9 +20,9 @@ import { loadApps, loadDeployment, loadWorld } from "../command/load-world.ts";
 import { printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { ProgressLine } from "../command/progress-line.ts";
-import { readDirectory } from "../../observe/log/read-directory.ts";
 import { exportOptions, requireWritable, writeFinding } from "./trace-output.ts";
-import { readBesideNode } from "../command/beside-node.ts";
+import { readState } from "../command/beside-node.ts";
+import type { DirectoryState } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "check",
@@ -154,7 +155,7 @@ export const command: CommandSpec = {
 const lossKinds: readonly NonNullable<CheckOptions["faults"]>[number][] = ["lost disk", "restored backup"];
 const isLoss = (kind: string): kind is (typeof lossKinds)[number] => (lossKinds as readonly string[]).includes(kind);
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<number | void> {
   const files = input.lists["FILE"]!;
   const file = files[0]!;
   const json = input.flags["json"] === true;
@@ -170,11 +171,7 @@ async function run(input: CommandInput): Promise<number> {
   if (apps !== undefined) {
     const realCalls: RealCall[] = [];
     for (const directory of plan === undefined ? [] : sources())
-      realCalls.push(
-        ...(await readBesideNode(directory, (disk) => [
-          ...realCallsIn(readDirectory(directory, Infinity, disk).kernel.view),
-        ])),
-      );
+      realCalls.push(...realCallsIn((await readState(directory)).kernel.view));
     return checkApps(command, input, apps, { ...options, signal: interruptSignal() }, plan, realCalls);
   }
   if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
@@ -184,9 +181,9 @@ async function run(input: CommandInput): Promise<number> {
   const deployment = plan && (await loadDeployment(plan, file, present));
   let definition = deployment?.worldOf(present) ?? present;
   const directories = new Map<string, string>();
-  const from = new Map<string, ReturnType<typeof readDirectory>>();
+  const from = new Map<string, DirectoryState>();
   for (const directory of sources()) {
-    const stored = await readBesideNode(directory, (disk) => readDirectory(directory, Infinity, disk));
+    const stored = await readState(directory);
     const { name } = stored.kernel.view.options;
     if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
     from.set(name, stored);
@@ -221,10 +218,7 @@ async function run(input: CommandInput): Promise<number> {
       chanceHidden: chanceHidden(result.states),
       seed: options.walk?.seed ?? null,
     });
-  else
-    await printStyled(
-      reportOf(result, { definition, options, coloured: process.stdout.isTTY && process.stdout.hasColors() }),
-    );
+  else await printStyled(reportOf(result, { definition, options }));
   if ((result.violation?.trace.length ?? 0) > 0) {
     await writeFinding(input, counterexampleOf(definition, result.violation!), basename(file).replace(/\.\w+$/, ""), {
       world: file,
@@ -243,16 +237,13 @@ async function run(input: CommandInput): Promise<number> {
 async function exploreByHand(
   definition: WorldDefinition,
   options: CheckOptions & Pick<PropertyViolation, "refined">,
-): Promise<number> {
+): Promise<void> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) throw usage(command, "--explore needs a terminal");
   const { Explorer } = await import("../../check/trace/replay.ts");
   const { stepThrough } = await import("./step-through.ts");
   const explorer = Explorer.after(definition, options);
-  await stepThrough(
-    { nodes: [...membersOf(definition.nodes).keys()], steps: explorer.steps, property: "", what: "" },
-    explorer,
-  );
-  return exitCode.ok;
+  const nodes = [...membersOf(definition.nodes).keys()];
+  await stepThrough({ nodes, steps: explorer.steps, property: "", what: "" }, explorer);
 }
 
 function exitOf({ verdict }: CheckResult, isStrict: boolean): number {
@@ -297,12 +288,9 @@ function optionsOf(input: CommandInput): CheckOptions {
 /** The first Ctrl-C stops the search and prints the results so far. The second one ends the process. */
 function interruptSignal(): AbortSignal {
   const controller = new AbortController();
-  for (const [signal, code] of [
-    ["SIGINT", 130],
-    ["SIGTERM", 143],
-  ] as const)
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
     process.on(signal, () => {
-      if (controller.signal.aborted) process.exit(code);
+      if (controller.signal.aborted) process.exit(128 + constants.signals[signal]);
       controller.abort();
     });
   return controller.signal;

@@ -13,7 +13,7 @@ import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { formatValues } from "../../sim/world/format-values.ts";
 import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
-import { formatAlwaysFailed, formatDeployment } from "./check-report.ts";
+import { formatAlwaysFailed, formatDeployment, formatBlock } from "./check-report.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
 
@@ -28,9 +28,6 @@ function propertiesOf(apps: readonly LoadedApp[], { deployment }: RaceSearch): s
       : [asIfDeployedAtRest, parametersAreKept, startIsAcceptedAtOnce];
   return [noHandlerThrows, ...compared, ...(hasLists ? [listsAreRight] : [])];
 }
-
-const block = (title: string, lines: readonly string[]): string =>
-  lines.length === 0 ? "" : `${title}\n${lines.map((line) => `  ${line}\n`).join("")}`;
 
 function choices(values: readonly unknown[]): string {
   const all = [...new Set(values.map((each) => formatValues([each])))];
@@ -64,26 +61,26 @@ export function reportOfSearch(
   );
   const gaps = search.gaps.map(({ what, places }) => (places.length === 0 ? what : `${what} (${places.join(", ")})`));
   if (search.deployment?.nodes.length === 0)
-    return `no violation found: the code is the same as in ${search.deployment.release}, so there is nothing to deploy\n${block("not fully explored:", gaps)}`;
+    return `no violation found: the code is the same as in ${search.deployment.release}, so there is nothing to deploy\n${formatBlock("not fully explored:", gaps)}`;
   const searches =
     commit === undefined
       ? `small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}`
       : `runs with a deployment, in ${seedStates} ${seedStates === 1 ? "sequence" : "sequences"} of calls`;
   const made = [
-    block(
+    formatBlock(
       `made a world of ${apps.map(({ name }) => name).join(", ")}, in which ${commit ? "clients make calls" : "ann and ben make one call each,"} from these:`,
       [...(search.calls.size === 0 ? ["no calls"] : formatCalls(search)), ...effects],
     ),
-    block(
+    formatBlock(
       "left out:",
       allLeftOut(search).map(({ what, why }) => `${what}: ${why}`),
     ),
     `${scenarios.toLocaleString("en")} ${searches}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
     formatDeployment(search.deployment),
-    block("not compared, because `mayDiffer` names them:", commit?.mayDiffer ?? []),
+    formatBlock("not compared, because `mayDiffer` names them:", commit?.mayDiffer ?? []),
   ].join("");
   if (found === undefined)
-    return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${formatAlwaysFailed(search.alwaysFailed)}${search.bounds}\n${search.deployment === undefined ? "--print-world writes a world to which you can add your own calls and properties\n" : ""}`;
+    return `${made}\n${formatVerdict(apps, search)}${formatBlock("not fully explored:", gaps)}${formatAlwaysFailed(search.alwaysFailed)}${search.bounds}\n${search.deployment === undefined ? "--print-world writes a world to which you can add your own calls and properties\n" : ""}`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > maxShown
@@ -91,7 +88,7 @@ export function reportOfSearch(
       : setup.map(formatClientCall);
   return [
     made,
-    block(`violated: ${found.property}`, [
+    formatBlock(`violated: ${found.property}`, [
       ...(setup.length === 0 ? [] : [`after ${before.join(", ")}:`]),
       ...visibleText(found.what).split("\n"),
     ]),
@@ -103,19 +100,19 @@ export function reportOfSearch(
 function formatVerdict(apps: readonly LoadedApp[], search: RaceSearch): string {
   if (search.commit !== undefined) return formatVerdictOnCommit(apps, search);
   if (search.scenarios === 0 || search.calls.size === 0) return `inconclusive: ${formatEnding(search)}\n`;
-  return block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps, search));
+  return formatBlock(`no violation found: ${formatEnding(search)}`, propertiesOf(apps, search));
 }
 
 function formatVerdictOnCommit(apps: readonly LoadedApp[], search: RaceSearch): string {
   if (search.end === "stopped")
     return `inconclusive: the search was stopped before its end${search.stoppedIn ? `, in ${search.stoppedIn}` : ""}; --max-states and --max-seconds are its limits\n`;
   if (search.isWhole)
-    return block(
+    return formatBlock(
       "no violation found: each message that can start waiting work has run with accepted arguments, and the commit was deployed at each wait that it can reach",
       propertiesOf(apps, search),
     );
   const lines = search.commit!.unreached.map(({ what, why }) => visibleText(`${what}: ${why}`));
-  return `${block("inconclusive: the search could not look at these", lines)}To get further, give a schema values with .meta({ examples: […] }), declare the return types of effects, add the apps of other nodes, or take real calls with --from DIR.
+  return `${formatBlock("inconclusive: the search could not look at these", lines)}To get further, give a schema values with .meta({ examples: […] }), declare the return types of effects, add the apps of other nodes, or take real calls with --from DIR.
 The clock moves only once in a run. If a wait needs more time, or a call that cannot be generated, check a world instead.\n`;
 }
 

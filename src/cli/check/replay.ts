@@ -7,7 +7,6 @@ import { basename, dirname, join, resolve } from "node:path";
 import { readTrace } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { requireFile } from "../../node/running/load-default.ts";
 import { loadApps, loadDeployment, loadWorld } from "../command/load-world.ts";
 import { print, printJson } from "../command/output.ts";
@@ -30,7 +29,7 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const file = input.arguments["TRACE"]!;
   const trace = readTrace(readFileSync(requireFile(file), "utf8"), file);
   requireWritable(input.values);
@@ -57,5 +56,4 @@ async function run(input: CommandInput): Promise<number> {
     await print(
       `${trace.property}: ${trace.what}\n\n${traceTable(trace)}\nevery step did what was recorded\n${written.map((line) => `${line}\n`).join("")}`,
     );
-  return exitCode.ok;
 }

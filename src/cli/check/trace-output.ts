@@ -45,11 +45,9 @@ function writeTraceFile(
   counterexample: Counterexample,
   { world, directories, apps, deployment, ...rest }: TraceOrigin,
 ): void {
-  const seenFrom = (path: string): string =>
-    relative(dirname(resolve(out)), resolve(path))
-      .split("\\")
-      .join("/");
-  const from = Object.fromEntries([...directories].map(([node, path]) => [node, seenFrom(path)]));
+  const seenFrom = (path: string): string => relative(dirname(resolve(out)), path).replaceAll("\\", "/");
+  const byNode = (paths: ReadonlyMap<string, string>): Record<string, string> =>
+    Object.fromEntries([...paths].map(([node, path]) => [node, seenFrom(path)]));
   write(
     out,
     writeTrace({
@@ -57,9 +55,7 @@ function writeTraceFile(
       format: traceFormat,
       maceken: version(),
       world: seenFrom(world),
-      ...(apps === undefined
-        ? {}
-        : { apps: Object.fromEntries([...apps].map(([node, path]) => [node, seenFrom(path)])) }),
+      ...(apps && { apps: byNode(apps) }),
       ...rest,
       ...(deployment && {
         deployed: {
@@ -68,7 +64,7 @@ function writeTraceFile(
           order: deployment.order,
         },
       }),
-      ...(directories.size === 0 ? {} : { from }),
+      ...(directories.size === 0 ? {} : { from: byNode(directories) }),
       ...counterexample,
     }),
   );

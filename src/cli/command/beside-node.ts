@@ -4,7 +4,8 @@ import { ignoring } from "../../base/error.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
-import { whileRunning } from "../../observe/log/read-directory.ts";
+import { whileRunning, type DirectoryState, readDirectory, turnAt } from "../../observe/log/read-directory.ts";
+import type { TurnOrTime } from "./moment-option.ts";
 
 export interface BesideOptions {
   readonly disk?: FreezingDisk;
@@ -41,4 +42,11 @@ export async function readBesideNode<T>(
   } finally {
     if (!staysFrozen) disk.thaw();
   }
+}
+
+/** The state keeps its sorted files open, so they can be read after the node has replaced them, or the directory is gone. */
+export function readState(directory: string, at?: TurnOrTime): Promise<DirectoryState> {
+  return readBesideNode(directory, (disk) =>
+    readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms, disk)), disk),
+  );
 }

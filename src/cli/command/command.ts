@@ -43,8 +43,8 @@ export interface CommandSpec {
   readonly options: Readonly<Record<string, OptionSpec>>;
   /** A complete command line that works. */
   readonly example: string;
-  /** Returns the exit code; throws MaceKenError. */
-  run(input: CommandInput): Promise<number>;
+  /** Returns the exit code, or nothing after a success. Throws MaceKenError. */
+  run(input: CommandInput): Promise<number | void>;
 }
 
 export interface CommandInput {

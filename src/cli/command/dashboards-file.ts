@@ -46,9 +46,8 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
   const wrong = (what: string): MaceKenError => new MaceKenError("MK_USAGE", `${path}${what}`, { remedy });
   if (bytes.length > maxBytes) throw wrong(" is larger than 1 MiB");
   const found = new Map<string, NodeDashboard>();
-  for (const [i, line] of legacyHookDecode(bytes)
-    .split(/\r*\n|\r/)
-    .entries()) {
+  const lines = legacyHookDecode(bytes).split(/\r*\n|\r/);
+  for (const [i, line] of lines.entries()) {
     const words = withoutComment(line.trim().split(/\s+/));
     const [node = "", given = "", token, more] = words;
     if (node === "") continue;

@@ -48,12 +48,13 @@ export async function partsAt(location: string, log: string | undefined): Promis
 /** Returns the error with the number of its part in front of the message. */
 export function inPart<E>(index: number | undefined, error: E): E | MaceKenError {
   if (index === undefined || !(error instanceof MaceKenError)) return error;
-  const { code, message, remedy, details } = error;
-  return new MaceKenError(code as ErrorCode, `part ${index}: ${message}`, {
-    remedy,
-    details,
-    cause: error.cause,
-  });
+  const { code, message, remedy, details, cause } = error;
+  return new MaceKenError(code as ErrorCode, `part ${index}: ${message}`, { remedy, details, cause });
+}
+
+/** The same, as the handler of a promise. */
+export function throwInPart(index: number | undefined): (error: unknown) => Promise<never> {
+  return (error) => Promise.reject(inPart(index, error));
 }
 
 /** The error for an option that names a turn or a file. */

@@ -4,7 +4,6 @@ import { MaceKenError } from "../../base/error.ts";
 import { hintForUnknown } from "../../base/removed-names.ts";
 import { textIfReadable } from "../../system/files.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
-import { exitCode } from "./exit-codes.ts";
 import { print, printJson } from "./output.ts";
 import { packageFile } from "./package-files.ts";
 
@@ -19,13 +18,12 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
+  const isJson = input.flags["json"] === true;
   const given = input.arguments["CODE"];
   if (given === undefined) {
     const codes = Object.keys(errorCodes);
-    if (input.flags["json"] === true) await printJson(codes);
-    else await print(`${codes.join("\n")}\n`);
-    return exitCode.ok;
+    return isJson ? printJson(codes) : print(`${codes.join("\n")}\n`);
   }
   const asked = given.toUpperCase().replaceAll("-", "_");
   const code = asked.startsWith("MK_") ? asked : `MK_${asked}`;
@@ -38,11 +36,6 @@ async function run(input: CommandInput): Promise<number> {
   const { remedy, retriable, didNotRun } = errorCodes[code as ErrorCode];
   // The package may have been built without the pages.
   const page = textIfReadable(packageFile(`docs/errors/${code}.md`));
-  if (input.flags["json"] === true)
-    await printJson({ code, remedy, retriable, certainlyDidNotRun: didNotRun, page: page ?? null });
-  else
-    await print(
-      page ?? `# ${code}\n\nremedy: ${remedy}\nretriable: ${retriable}\ncertainly did not run: ${didNotRun}\n`,
-    );
-  return exitCode.ok;
+  if (isJson) return printJson({ code, remedy, retriable, certainlyDidNotRun: didNotRun, page: page ?? null });
+  await print(page ?? `# ${code}\n\nremedy: ${remedy}\nretriable: ${retriable}\ncertainly did not run: ${didNotRun}\n`);
 }

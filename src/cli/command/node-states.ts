@@ -2,12 +2,12 @@
 import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { stopTracking } from "../../heap/changes/tracked-collections.ts";
-import { type DirectoryState, readDirectory, turnAt } from "../../observe/log/read-directory.ts";
+import { type DirectoryState } from "../../observe/log/read-directory.ts";
 import type { OptionSpec } from "./command.ts";
-import { inPart, type NodeLogs, onlyForOnePart } from "./each-part.ts";
+import { type NodeLogs, onlyForOnePart, throwInPart } from "./each-part.ts";
 import { withDirectory } from "./log-option.ts";
 import type { TurnOrTime } from "./moment-option.ts";
-import { readBesideNode } from "./beside-node.ts";
+import { readState } from "./beside-node.ts";
 
 export const atOption: OptionSpec = {
   type: "string",
@@ -32,17 +32,8 @@ export async function* statesOf(
   installRuntime();
   stopTracking();
   const needs = { fetchesOnDemand: parts.length <= maxConnections };
-  for (const { index, place } of parts) {
-    const read = withDirectory(place, log, (directory) => stateIn(directory, at), needs);
-    yield await read.catch((error: unknown) => Promise.reject(inPart(index, error)));
-  }
-}
-
-/** The state keeps its sorted files open, so they can be read after the node has replaced them, or the directory is gone. */
-function stateIn(directory: string, at: TurnOrTime | undefined): Promise<DirectoryState> {
-  return readBesideNode(directory, (disk) =>
-    readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms, disk)), disk),
-  );
+  for (const { index, place } of parts)
+    yield await withDirectory(place, log, (directory) => readState(directory, at), needs).catch(throwInPart(index));
 }
 
 export function warnOfOutdated(count: number): void {

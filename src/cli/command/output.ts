@@ -9,7 +9,6 @@ import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { withKeyPaths } from "../../observe/format/json-names.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
-import { padding, textWidth } from "./text-width.ts";
 
 /** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
 export function printNow(text: string): void {
@@ -143,9 +142,26 @@ export class TableLayout {
   line(row: readonly (string | number)[]): string {
     const cells = row.map((cell, i) => {
       const text = visibleLine(String(cell));
-      const spaces = padding(text, this.#widths[i]!);
+      const spaces = " ".repeat(Math.max(0, this.#widths[i]! - textWidth(text)));
       return this.#isNumeric[i] === true ? spaces + text : text + spaces;
     });
     return `${cells.join("  ").trimEnd()}\n`;
   }
+}
+
+const printableAscii = /^[ -~]*$/;
+/** Combining marks and format characters. */
+const zeroWidth = /[\p{Mn}\p{Me}\p{Cf}]/u;
+/** The wide and fullwidth blocks of Chinese, Japanese and Korean, and emoji. */
+const doubleWidth =
+  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u;
+
+/** How many columns of a terminal a text takes, so that tables stay aligned with keys in any script. An estimate: terminals differ for rare characters. */
+export function textWidth(text: string): number {
+  if (printableAscii.test(text)) return text.length;
+  let width = 0;
+  for (const character of text) {
+    if (!zeroWidth.test(character)) width += doubleWidth.test(character) ? 2 : 1;
+  }
+  return width;
 }

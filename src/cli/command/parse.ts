@@ -2,7 +2,7 @@
  * Reads arguments as a command's spec describes them, with Node's own parseArgs. Every mistake becomes an MK_USAGE
  * error that names the argument. Nothing is run or changed here.
  */
-import { parseArgs } from "node:util";
+import { parseArgs, type ParseArgsOptionsConfig } from "node:util";
 import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { hintForUnknown } from "../../base/removed-names.ts";
@@ -11,7 +11,7 @@ import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 
 export function parseCommand(spec: CommandSpec, args: readonly string[]): CommandInput {
-  const options: Record<string, { type: "string" | "boolean"; multiple: boolean }> = {};
+  const options: ParseArgsOptionsConfig = {};
   // All options are read as lists, so that an option given twice by mistake is noticed.
   for (const [name, { type }] of Object.entries(spec.options))
     options[name] = { type: type === "boolean" ? type : "string", multiple: true };
@@ -23,7 +23,7 @@ export function parseCommand(spec: CommandSpec, args: readonly string[]): Comman
     strict: false,
     tokens: true,
   });
-  const given: Record<string, string[]> = {};
+  const given = new Map<string, string[]>();
   const flags: Record<string, boolean> = {};
   const positionals: string[] = [];
   for (const token of tokens) {
@@ -34,7 +34,7 @@ export function parseCommand(spec: CommandSpec, args: readonly string[]): Comman
   const values: Record<string, string | undefined> = {};
   const numbers: Record<string, number | undefined> = {};
   for (const [name, option] of Object.entries(spec.options)) {
-    const list = given[name] ?? [];
+    const list = given.get(name) ?? [];
     if (option.required === true && list.length === 0)
       throw usage(spec, `--${name} ${option.value ?? ""} is missing`.replace("  ", " "));
     if (option.multiple === true) lists[name] = option.isList === true ? list.flatMap(itemsIn) : list;
@@ -77,7 +77,7 @@ function withValues(spec: CommandSpec, args: readonly string[]): string[] {
 function takeOption(
   spec: CommandSpec,
   token: { readonly name: string; readonly rawName: string; readonly value: string | undefined },
-  given: Record<string, string[]>,
+  given: Map<string, string[]>,
   flags: Record<string, boolean>,
 ): void {
   const { name, rawName, value } = token;
@@ -96,8 +96,7 @@ function takeOption(
   if (value === undefined || value === "" || value.startsWith("--"))
     throw usage(spec, `${rawName} needs a value: ${rawName} ${option.value ?? "VALUE"}`);
   assertChoice(spec, rawName, value, option.choices);
-  given[name] ??= [];
-  const list = given[name];
+  const list = given.getOrInsert(name, []);
   if (list.length > 0 && option.multiple !== true) throw usage(spec, `${rawName} was given twice`);
   list.push(value);
 }

@@ -5,7 +5,6 @@
 import { resolve } from "node:path";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import type { CommandInput } from "./command.ts";
 import { ByteProgress } from "./progress-line.ts";
 
 export interface TargetDirectory {
@@ -26,12 +25,11 @@ export type LogTarget = Pick<TargetDirectory, "disk" | "directory" | "store">;
  * of the start of a node on this log.
  */
 export async function withTarget<T>(
-  input: CommandInput,
+  location: string,
+  log: string | undefined,
   action: (target: TargetDirectory) => Promise<T>,
   { acceptsLoss = false } = {},
 ): Promise<T> {
-  const location = input.arguments["DIR"]!;
-  const { log } = input.values;
   if (log === undefined) {
     const directory = resolve(location);
     return action({ directory, shown: directory, disk: new NodeDisk(), keep() {}, async store() {} });
@@ -62,7 +60,6 @@ export async function withTarget<T>(
 
 /** Owns the logs of all these nodes in the database `log` at once, so that no node can start on one of them during the action. */
 export function withTargets<T>(
-  input: CommandInput,
   log: string,
   names: readonly string[],
   action: (targets: readonly TargetDirectory[]) => Promise<T>,
@@ -71,8 +68,7 @@ export function withTargets<T>(
   const withRest = (owned: readonly TargetDirectory[]): Promise<T> => {
     const name = names[owned.length];
     if (name === undefined) return action(owned);
-    const next: CommandInput = { ...input, arguments: { DIR: name }, values: { log } };
-    return withTarget(next, (target) => withRest([...owned, target]), options);
+    return withTarget(name, log, (target) => withRest([...owned, target]), options);
   };
   return withRest([]);
 }

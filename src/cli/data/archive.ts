@@ -24,7 +24,7 @@ import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table } from "../command/output.ts";
 import { ByteProgress } from "../command/progress-line.ts";
 import { linesToCompare, namesakeWarning } from "./namesakes.ts";
-import { describeStranded } from "./stranded-turns.ts";
+import { describeStranded } from "./restore-report.ts";
 
 export const command: CommandSpec = {
   name: "archive",
@@ -77,22 +77,19 @@ async function run(input: CommandInput): Promise<number> {
   const sortedBytes = await sortedBytesByFolder(store, stretches);
   const parts = nodesInParts(stretches);
   const warnings = await namesakeWarnings(store, survey);
+  const momentOf = ({ turn, ms }: Stretch["to"]): object => ({ turn, at: timeOf(ms) });
   if (input.flags["json"] === true)
     await printJson({
       archive: store.shown,
       stretches: stretches.map((each) => ({
         name: each.node,
         incarnation: each.incarnation,
-        from: { turn: each.from.turn, at: timeOf(each.from.ms) },
-        to: { turn: each.to.turn, at: timeOf(each.to.ms) },
+        from: momentOf(each.from),
+        to: momentOf(each.to),
         bytes: sizeOf(each),
         ...(sortedBytes.has(each.folder) && { sortedBytes: sortedBytes.get(each.folder) }),
       })),
-      gaps: gaps.map(({ node, after, before }) => ({
-        name: node,
-        after: { turn: after.turn, at: timeOf(after.ms) },
-        before: { turn: before.turn, at: timeOf(before.ms) },
-      })),
+      gaps: gaps.map(({ node, after, before }) => ({ name: node, after: momentOf(after), before: momentOf(before) })),
       ...(stranded.length > 0 && { stranded }),
       ...(warnings.length > 0 && { warnings }),
       parts,

@@ -28,21 +28,19 @@ import {
 } from "../../archive/stretches.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
-import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
 import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart } from "../command/each-part.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
 import { ByteProgress } from "../command/progress-line.ts";
 import { linesToCompare, namesakeWarning, requireClearChoice, withIncarnation, withOwnPart } from "./namesakes.ts";
 import { findCut } from "./parts-cut.ts";
-import { temporaryDirectory } from "./restore-target.ts";
-import { describeStranded, type StrandedTurns } from "./stranded-turns.ts";
+import { temporaryDirectory, temporaryDirectoryIn } from "./restore-target.ts";
+import { describeStranded, type StrandedTurns } from "./restore-report.ts";
+import { throwInPart } from "../command/each-part.ts";
 
 /** The sequence numbers of the channel between the node and a peer. */
 export interface PeerMarks {
@@ -72,15 +70,6 @@ export interface ArchivedMoment {
 
 /** The `details` of errors in fetches that had a choice of snapshots. The log of a stretch has no gap, so each leads to the same turn. */
 const withOtherSnapshot = new WeakSet<object>();
-
-function marksOf({ channels }: KernelView): Map<string, PeerMarks> {
-  return new Map(
-    [...channels.all()].map(({ peer, incarnation, sent, executed }) => [
-      peer,
-      { incarnation, sent, received: executed },
-    ]),
-  );
-}
 
 /** Whether the argument of `restore` is an archive and not a backup. */
 export async function isArchive(location: string, input: CommandInput): Promise<boolean> {
@@ -159,9 +148,7 @@ async function withMoments<T>(
   }
   const fetchFrom = async (first: number, isEarly: boolean): Promise<void> => {
     for (let index = first; index < count; index++)
-      moments[index] = await fetchPart(index, isEarly).catch((error: unknown) => {
-        throw inPart(index, error);
-      });
+      moments[index] = await fetchPart(index, isEarly).catch(throwInPart(index));
   };
   await fetchFrom(1, false);
   // A consistent cut may lie before a part's newest snapshot, so the parts are fetched again from an older one.
@@ -240,13 +227,12 @@ function withLaterParts(
 
 /** The last state of the stretch is fetched into a temporary directory below `parent`. */
 async function readLastPeers(store: ObjectStore, stretch: Stretch, parent: string): Promise<Map<string, PeerMarks>> {
-  const directory = makeTemporaryDirectory(parent, "restore");
-  try {
-    await fetchMoment(store, stretch, undefined, new NodeDisk(), directory);
-    return marksOf(readDirectory(directory).kernel.view);
-  } finally {
-    withLogErrors(() => removeTree(directory));
-  }
+  using temporary = temporaryDirectoryIn(parent);
+  await fetchMoment(store, stretch, undefined, new NodeDisk(), temporary.path);
+  const marks = new Map<string, PeerMarks>();
+  for (const { peer, incarnation, sent, executed } of readDirectory(temporary.path).kernel.view.channels.all())
+    marks.set(peer, { incarnation, sent, received: executed });
+  return marks;
 }
 
 /** The name of the node that is meant; empty if the archive has none. */

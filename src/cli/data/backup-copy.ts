@@ -30,13 +30,14 @@ import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
 import { removeNames } from "./backup-blanks.ts";
-import { atOneInstant, type CopiedLog, flushSorted, SortedBackup } from "./backup-sorted.ts";
+import { atOneInstant, type CopiedLog, copySorted, flushSorted, planSorted } from "./backup-sorted.ts";
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
 import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
 import { isOfParts, lockAll, writePartsFile } from "./parts-files.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
+import { installRuntime } from "../../async/install.ts";
 
 /** A snapshot writes a plain object in one step, which blocks the node for seconds if it has a million properties. */
 const snapshotTimeoutMs = 60_000;
@@ -72,6 +73,7 @@ export async function backUp(
   target: string,
   skipsDamage: boolean,
 ): Promise<BackupCopy> {
+  installRuntime();
   const disk = new PinningDisk();
   const { whole, log } = node;
   // If both the node and the target are wrong, the order of these checks decides the exit code, which scripts rely on.
@@ -83,8 +85,9 @@ export async function backUp(
   const isFlushed = await flushSorted(disk, local);
   const statuses = await awaitDurable(local);
   let snapshots = await takeSnapshots(node);
+
   /** Returns undefined if another attempt is needed. */
-  const tryOnce = async (source: NodeLogs, partial: string, attempt: number): Promise<BackupCopy | undefined> => {
+  const tryOnce = async (source: NodeLogs, attempt: number): Promise<BackupCopy | undefined> => {
     if (whole !== undefined) clearPartialParts(disk, partial);
     for (const directory of local) disk.pin(directory);
     const { copies, mayHaveErased } = await copyParts(command, disk, source, snapshots, statuses, partial, skipsDamage);
@@ -93,12 +96,12 @@ export async function backUp(
       whole === undefined ? { fits: true, turns: [copies[0]!.part.turn] } : findCut(whole.name, directories);
     const mayChange = log !== undefined || copies.some(({ part }) => part.running);
     if (!fits && mayChange && attempt < maxAttempts) return undefined;
-    const sorted = await SortedBackup.plan(
-      disk,
-      copies.map(({ part, ...log }, index) => ({ ...log, lastTurn: part.turn, cutTurn: turns[index]! })),
+    const planned = copies.map(({ part, ...log }, index) =>
+      planSorted(disk, { ...log, lastTurn: part.turn }, turns[index]!),
     );
-    if (!sorted.isPinned && mayChange && attempt < maxAttemptsToPin) return undefined;
-    const sortedBytes = await sorted.copy();
+    const isPinned = planned.every(({ sizes }) => !sizes.includes(undefined));
+    if (!isPinned && mayChange && attempt < maxAttemptsToPin) return undefined;
+    const sortedBytes = await copySorted(disk, planned);
     if (whole !== undefined) writePartsFile(disk, partial, whole.name, copies.length);
     const parts = copies.map(({ part }, index) => ({
       ...part,
@@ -108,19 +111,24 @@ export async function backUp(
     const lost = inParts(copies.map((copy) => copy.lost ?? []));
     return { parts, mayHaveErased: mayHaveErased || !isFlushed, fits, erasing, lost };
   };
-  return withPartial(disk, target, async (partial) => {
-    for (let attempt = 1; ; attempt++) {
-      const copy = await atOneInstant(node, local, (source) => tryOnce(source, partial, attempt)).finally(() =>
-        disk.unpin(),
-      );
-      if (copy !== undefined) return copy;
-      snapshots = await takeSnapshots(node);
+  // This directory becomes `target` in the end. It may have files that an interrupted backup has left.
+  const partial = `${target}.partial`;
+  ensureDirectory(disk, partial);
+  // Fails if another backup to the same place is running.
+  await using _ = await lockAll([partial]);
+  for (let attempt = 1; ; attempt++) {
+    const copy = await atOneInstant(node, local, (source) => tryOnce(source, attempt)).finally(() => disk.unpin());
+    if (copy !== undefined) {
+      withLogErrors(() => disk.rename(partial, target));
+      withLogErrors(() => disk.syncDirectoryNow(dirname(target)));
+      return copy;
     }
-  });
+    snapshots = await takeSnapshots(node);
+  }
 }
 
 /** The copy of one part's log, still without sorted files. */
-interface LogCopy extends Omit<CopiedLog, "lastTurn" | "cutTurn"> {
+interface LogCopy extends Omit<CopiedLog, "lastTurn"> {
   readonly part: CopiedPart;
 }
 
@@ -161,10 +169,7 @@ async function copyParts(
   return { copies, mayHaveErased };
 }
 
-interface Original {
-  readonly directory: string;
-  readonly manifest: Manifest;
-}
+type Original = ReturnType<typeof requireDirectory>;
 
 /** Errors: MK_USAGE, and those of `requireDirectory`. */
 function openOriginal(command: CommandSpec, disk: Disk, path: string): Original {
@@ -298,20 +303,6 @@ function hasHistory(disk: Disk, directory: string, answer: SnapshotProgress | un
   return answer?.keepsHistory === true || withLogErrors(() => listPastFiles(disk, directory)).length > 0;
 }
 
-/** The directory that `fill` gets becomes `target` afterwards. It may have files that an interrupted backup has left. */
-async function withPartial<T>(disk: Disk, target: string, fill: (partial: string) => Promise<T>): Promise<T> {
-  const partial = `${target}.partial`;
-  ensureDirectory(disk, partial);
-  // Fails if another backup to the same place is running.
-  await using _ = await lockAll([partial]);
-  const filled = await fill(partial);
-  withLogErrors(() => {
-    disk.rename(partial, target);
-    disk.syncDirectoryNow(dirname(target));
-  });
-  return filled;
-}
-
 function copyLog(
   disk: PinningDisk,
   { directory: from, manifest }: Original,
@@ -323,7 +314,7 @@ function copyLog(
   // A part that a restore has made gets its key at its first start.
   const also = manifest.meta.length > 0 || existsSync(join(from, identityName)) ? [identityName] : [];
   const copy = (): Copied => {
-    clearPartialLog(disk, to, [identityName]);
+    clearPartialLog(disk, to);
     const made = (turn: number): Manifest => ({ ...manifest, backup: { turn, wallMs: Date.now() } });
     const onSegmentRead = (): void => disk.pin(from);
     disk.pin(from);
@@ -338,8 +329,8 @@ function copyLog(
 /**
  * Removes the files that an interrupted backup has left, and refuses a directory that contains files from elsewhere.
  */
-function clearPartialLog(disk: Disk, partial: string, also: readonly string[]): void {
-  withLogErrors(() => clearUnfinished(disk, partial, also));
+function clearPartialLog(disk: Disk, partial: string): void {
+  withLogErrors(() => clearUnfinished(disk, partial, [identityName]));
   const left = withLogErrors(() => disk.list(partial)).filter(
     (name) => !name.startsWith("maceken.") && name !== gitIgnoreName,
   );

@@ -75,8 +75,6 @@ export interface CopiedLog {
   readonly from: string;
   readonly to: string;
   readonly lastTurn: number;
-  /** The turn at which the parts fit together. A restore uses this state, and other commands use the last one. */
-  readonly cutTurn: number;
   readonly salt: number;
   /** Given if damage is skipped. What is lost is added to it. */
   readonly lost: LostData[] | undefined;
@@ -88,46 +86,29 @@ interface PlannedLog extends CopiedLog {
   readonly sizes: readonly (number | undefined)[];
 }
 
-export class SortedBackup {
-  readonly #disk: PinningDisk;
-  readonly #logs: readonly PlannedLog[];
+/**
+ * Reads from a copied log which files it lists. A restore uses the state at `cutTurn`, where the parts fit together, and other
+ * commands use the last one. Errors: those of reading a log.
+ */
+export function planSorted(disk: PinningDisk, log: CopiedLog, cutTurn: number): PlannedLog {
+  const alwaysLoads = log.lost !== undefined;
+  const views = [listedFilesOf(log.to, { alwaysLoads })];
+  if (cutTurn !== log.lastTurn) views.push(listedFilesOf(log.to, { upTo: cutTurn, alwaysLoads }));
+  const numbers = new Set(views.flatMap(({ files }) => files.map(({ number }) => number)));
+  return { ...log, views, sizes: Array.from(numbers, (number) => disk.pinnedBytes(log.from, number)) };
+}
 
-  private constructor(disk: PinningDisk, logs: readonly PlannedLog[]) {
-    this.#disk = disk;
-    this.#logs = logs;
-  }
-
-  /** Reads from the copied logs which files they list. Errors: those of reading a log. */
-  static async plan(disk: PinningDisk, logs: readonly CopiedLog[]): Promise<SortedBackup> {
-    const { installRuntime } = await import("../../async/install.ts");
-    installRuntime();
-    const planned = logs.map((log): PlannedLog => {
-      const alwaysLoads = log.lost !== undefined;
-      const views = [listedFilesOf(log.to, { alwaysLoads })];
-      if (log.cutTurn !== log.lastTurn) views.push(listedFilesOf(log.to, { upTo: log.cutTurn, alwaysLoads }));
-      const numbers = new Set(views.flatMap(({ files }) => files.map(({ number }) => number)));
-      return { ...log, views, sizes: Array.from(numbers, (number) => disk.pinnedBytes(log.from, number)) };
-    });
-    return new SortedBackup(disk, planned);
-  }
-
-  /** Whether all listed files can be read. */
-  get isPinned(): boolean {
-    return this.#logs.every(({ sizes }) => !sizes.includes(undefined));
-  }
-
-  /** Returns the bytes that each log's copy has gained. Errors: MK_LOG_DAMAGED, and those of a disk. */
-  async copy(): Promise<number[]> {
-    const totalBytes = this.#logs.flatMap(({ sizes }) => sizes).reduce((sum: number, bytes = 0) => sum + bytes, 0);
-    using progress = new ByteProgress("of sorted files read", totalBytes);
-    return await inEachPart(this.#logs, (log) => copyListed(this.#disk, log, log.views, progress.add));
-  }
+/** Returns the bytes that each log's copy has gained. Errors: MK_LOG_DAMAGED, and those of a disk. */
+export async function copySorted(disk: Disk, logs: readonly PlannedLog[]): Promise<number[]> {
+  const totalBytes = logs.flatMap(({ sizes }) => sizes).reduce((sum: number, bytes = 0) => sum + bytes, 0);
+  using progress = new ByteProgress("of sorted files read", totalBytes);
+  return await inEachPart(logs, (log) => copyListed(disk, log, log.views, progress.add));
 }
 
 /** Completes a copied log with the sorted files of these states, and returns their size. Errors: MK_LOG_DAMAGED, and those of a disk. */
 export function copyListed(
   disk: Disk,
-  { from, to, salt, lastTurn: turn, lost }: Omit<CopiedLog, "cutTurn">,
+  { from, to, salt, lastTurn: turn, lost }: CopiedLog,
   views: readonly ListedFiles[],
   onRead: (bytes: number) => void,
 ): number {

@@ -4,7 +4,6 @@ import { formatName } from "../../base/service-key.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
 import { type BackupCopy, backUp, type CopiedPart } from "./backup-copy.ts";
@@ -36,7 +35,7 @@ export const command: CommandSpec = {
   run: (input) => withNode(input, (node) => run(input, node)),
 };
 
-async function run(input: CommandInput, node: NodeLogs): Promise<number> {
+async function run(input: CommandInput, node: NodeLogs): Promise<void> {
   const target = resolve(input.arguments["BACKUP"]!);
   const copy = await backUp(command, node, target, input.flags["skip-damaged"] === true);
   const { parts, fits, erasing, mayHaveErased, lost } = copy;
@@ -57,7 +56,6 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       ...(lost.length > 0 && { lost }),
     });
   else await print(formatBackup(total, copy));
-  return exitCode.ok;
 }
 
 /** The figures of all parts together, and the path of the backup. */

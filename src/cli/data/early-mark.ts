@@ -6,7 +6,6 @@
 import { existsSync, rmdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { isName } from "../../base/address.ts";
-import { isLockFile } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
@@ -16,7 +15,7 @@ import type { CommandInput } from "../command/command.ts";
 import { withTarget } from "../command/target-directory.ts";
 import { readMarker } from "./move.ts";
 import { assertWritable } from "./replaced-data.ts";
-import { gitIgnoreName } from "../../system/files.ts";
+import { contentsOf } from "./parts-files.ts";
 
 /** The content of the marker. `markReplaced` changes it before any data are written. */
 const earlyText = "reading the source";
@@ -28,7 +27,7 @@ export async function withEarlyMark<T>(input: CommandInput, restore: () => Promi
   if (!(await (log === undefined ? isEmptyDirectory(resolve(location)) : isEmptyLog(log, location)))) return restore();
   const created = log === undefined ? missingDirectories(resolve(location)) : [];
   const change = (action: (disk: Disk, directory: string) => void): Promise<void> =>
-    withTarget(input, async ({ disk, directory }) => withLogErrors(() => action(disk, directory)), {
+    withTarget(location, log, async ({ disk, directory }) => withLogErrors(() => action(disk, directory)), {
       acceptsLoss: true,
     });
   await change(mark);
@@ -46,10 +45,8 @@ export async function withEarlyMark<T>(input: CommandInput, restore: () => Promi
 }
 
 function isEmptyDirectory(directory: string): boolean {
-  const disk = new NodeDisk();
-  assertWritable(disk, directory);
-  const names = existsSync(directory) ? withLogErrors(() => disk.list(directory)) : [];
-  return names.every((name) => name === "lost+found" || name === gitIgnoreName || isLockFile(name));
+  assertWritable(new NodeDisk(), directory);
+  return contentsOf(directory).length === 0;
 }
 
 async function isEmptyLog(log: string, name: string): Promise<boolean> {

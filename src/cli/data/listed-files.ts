@@ -56,39 +56,30 @@ export function listedFilesOf(
   return { files, answers, turn, deleted: new Set(sorted?.deleted), isExpired: findsExpired(state) };
 }
 
-export interface CheckedFiles {
-  readonly reports: readonly FileReport[];
-  /** One for each damaged range of keys, and for each missing file. */
-  readonly problems: readonly MaceKenError[];
-}
-
-/** Reads all of each file, and shows the progress. `disk` has pinned the files. */
-export function checkListedFiles(disk: PinningDisk, directory: string, files: readonly SortedFileId[]): CheckedFiles {
+/** Reads all of each file, which `disk` has pinned. There is a problem for each damaged range of keys, and for each missing file. */
+export function checkListedFiles(
+  disk: PinningDisk,
+  directory: string,
+  files: readonly SortedFileId[],
+): { reports: FileReport[]; problems: MaceKenError[] } {
   const sizes = files.map(({ number }) => disk.pinnedBytes(directory, number) ?? 0);
-  const progress = new ByteProgress(
-    "of sorted files checked",
-    sizes.reduce((sum, bytes) => sum + bytes, 0),
-  );
+  const totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
+  using progress = new ByteProgress("of sorted files checked", totalBytes);
   const problems: MaceKenError[] = [];
   const reports = files.map((id, at): FileReport => {
     const { entries, damage } = checkSortedFile(disk, directory, id, progress.add);
     const own = damage.map(withKeyRange);
     problems.push(...own);
-    const sizeBytes = sizes[at]!;
-    return {
-      name: sortedName(id.number),
-      kind: "sorted",
-      sizeBytes,
-      usedBytes: own.length === 0 ? sizeBytes : 0,
-      groups: 0,
-      marks: 0,
-      records: entries,
-      lastTurn: null,
-      remark: damage[0]?.error.message ?? null,
-    };
+    const report = sortedReport(id.number, sizes[at]!, damage[0]?.error.message ?? null);
+    return { ...report, usedBytes: own.length === 0 ? report.sizeBytes : 0, records: entries };
   });
-  progress.clear();
   return { reports, problems };
+}
+
+/** The report on a sorted file of which nothing is used. */
+export function sortedReport(number: number, sizeBytes: number, remark: string | null): FileReport {
+  const name = sortedName(number);
+  return { name, kind: "sorted", sizeBytes, usedBytes: 0, groups: 0, marks: 0, records: 0, lastTurn: null, remark };
 }
 
 /** What an operator has given up in these files, which must be whole. */

@@ -16,19 +16,26 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { unfinishedName } from "../../log/disk/manifest.ts";
-import { readDirectory } from "../../observe/log/read-directory.ts";
+import {
+  readDirectory,
+  requireDirectory,
+  requireIntactLog,
+  kernelWithoutApp,
+} from "../../observe/log/read-directory.ts";
 import { uniqueSuffixOf } from "../../protocol/incarnation.ts";
 import { isSamePath, retryWhileHeld } from "../../system/files.ts";
 import type { CommandInput } from "../command/command.ts";
-import { partsAt } from "../command/each-part.ts";
+import { partsAt, type NodeInParts } from "../command/each-part.ts";
 import { withDirectory } from "../command/log-option.ts";
 import { type LogTarget, withTargets } from "../command/target-directory.ts";
-import { type LogEnd, readLogEnd } from "./log-end.ts";
 import { lockAll } from "./parts-files.ts";
 import type { RestoreSource } from "./restore-report.ts";
+import { createHash } from "node:crypto";
+import { KernelLoader } from "../../kernel/kernel-loader.ts";
+import { LogFollower } from "../../log/reading/log-follower.ts";
 
 export interface MovePlan {
-  /** The fingerprints of the logs of all old parts (log-end.ts). */
+  /** The fingerprints of the logs of all old parts. */
   readonly fingerprint: string;
   /** Whether the data that move are those in the target. */
   readonly isInPlace: boolean;
@@ -41,11 +48,7 @@ export interface MovePlan {
   confirm(top: LogTarget, old: readonly string[]): Promise<void>;
 }
 
-/** The logs of a node: data directories, or with `log` their names in that database. */
-interface StoredLogs {
-  readonly log: string | undefined;
-  readonly places: readonly string[];
-}
+type StoredLogs = Pick<NodeInParts, "log" | "places">;
 
 /** What the node's own logs must be like. They may have been retired already, but only at `retiredMs`. */
 interface ExpectedLogs {
@@ -110,7 +113,7 @@ export async function planMove(
     if (old.length > 0 && !isBackup(top.directory)) throw changedMeanwhile(name);
     if (isResumed && readMarker(top.directory) !== fingerprint) throw changedMeanwhile(name);
     if (retired === undefined) return;
-    await withLockedLogs(input, retired, sources, async (logs) => {
+    await withLockedLogs(retired, sources, async (logs) => {
       const directories = logs.map(({ directory }) => directory);
       assertUnchanged(expected, directories);
       withLogErrors(() => writeMarker(top.disk, top.directory, `${retiringPrefix}${retiredMs}`));
@@ -196,22 +199,18 @@ async function hasAnyRun({ log, places }: StoredLogs, ends: readonly LogEnd[]): 
 /** The errors with which reading says that a log is missing, incomplete or damaged. */
 const unreadable = /^MK_(FILE_NOT_FOUND|DIRECTORY_(FOREIGN|FORMAT)|COPY_UNFINISHED|LOG_(DAMAGED|READ_FAILED))$/;
 
-function isUnreadable(error: unknown): boolean {
-  return error instanceof MaceKenError && unreadable.test(error.code);
+function ignoreUnreadable(error: unknown): undefined {
+  if (!(error instanceof MaceKenError && unreadable.test(error.code))) throw error;
 }
 
 /** Returns undefined if the log is missing or unreadable. */
-async function readIfThere<T>(
+function readIfThere<T>(
   location: string,
   log: string | undefined,
   read: (directory: string) => T,
 ): Promise<T | undefined> {
-  try {
-    return await withDirectory(location, log, async (directory) => read(directory), { skipsSorted: true });
-  } catch (error) {
-    if (isUnreadable(error)) return undefined;
-    throw error;
-  }
+  const reading = withDirectory(location, log, async (directory) => read(directory), { skipsSorted: true });
+  return reading.catch(ignoreUnreadable);
 }
 
 /** Returns undefined for a log that cannot be read, and for a backup, unless it has become one at `retiredMs`. */
@@ -220,8 +219,7 @@ function ownFingerprint(directory: string, retiredMs?: number): string | undefin
     const { fingerprint, backupMs } = readLogEnd(directory);
     return backupMs === undefined || backupMs === retiredMs ? fingerprint : undefined;
   } catch (error) {
-    if (isUnreadable(error)) return undefined;
-    throw error;
+    return ignoreUnreadable(error);
   }
 }
 
@@ -231,26 +229,59 @@ function assertUnchanged({ name, fingerprint, retiredMs }: ExpectedLogs, directo
 }
 
 function changedMeanwhile(name: string): MaceKenError {
-  return new MaceKenError(
-    "MK_DIRECTORY_LOCKED",
-    `another process has changed the data of ${name} during this command`,
-    {
-      remedy:
-        "The command has changed nothing. Make sure that no supervisor starts the node, and begin again with a new backup.",
-    },
-  );
+  const message = `another process has changed the data of ${name} during this command`;
+  return new MaceKenError("MK_DIRECTORY_LOCKED", message, {
+    remedy:
+      "The command has changed nothing. Make sure that no supervisor starts the node, and begin again with a new backup.",
+  });
 }
 
 /** What `action` writes is durable on return. `sources` are locked already, or are backups. */
 async function withLockedLogs(
-  input: CommandInput,
   { log, places }: StoredLogs,
   sources: readonly RestoreSource[],
   action: (logs: readonly Pick<LogTarget, "disk" | "directory">[]) => Promise<void>,
 ): Promise<void> {
-  if (log !== undefined) return withTargets(input, log, places, action);
+  if (log !== undefined) return withTargets(log, places, action);
   const isLocked = (location: string): boolean => sources.some(({ directory }) => isSamePath(directory, location));
   const directories = places.map((location) => resolve(location));
   await using _ = await lockAll(directories.filter((directory) => !isLocked(directory)));
   await action(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
+}
+
+/** How a log ends, so that two logs can be checked for having the same turns. */
+interface LogEnd {
+  /** Equal for a log and its backup, as long as no turn is added to the log. */
+  readonly fingerprint: string;
+  /** Whether the last process has stopped cleanly. */
+  readonly isClean: boolean;
+  readonly turn: number;
+  /** When the log became a backup; undefined if it is none. */
+  readonly backupMs: number | undefined;
+}
+
+/** Loads no heap. Errors: those of reading a log. Damage is an error, because it may hide later turns. */
+function readLogEnd(path: string): LogEnd {
+  const disk = new NodeDisk();
+  const { directory, manifest } = requireDirectory(disk, path);
+  requireIntactLog(disk, directory, manifest, path);
+  const kernel = kernelWithoutApp(manifest);
+  const loader = new KernelLoader(kernel, { skipsHeap: true });
+  const log = new LogFollower(disk, directory, manifest.salt);
+  const snapshotHash = createHash("sha256");
+  for (const chunk of log.chunks()) {
+    loader.snapshotChunk(chunk);
+    snapshotHash.update(chunk);
+  }
+  let lastEntry: Uint8Array | undefined;
+  for (const { bytes } of log.entries()) {
+    loader.records(bytes);
+    lastEntry = bytes;
+  }
+  // Copies of a directory that have run separately differ in the times or the content of their last records.
+  const hash = lastEntry === undefined ? snapshotHash : createHash("sha256").update(lastEntry);
+  const { name, salt, restoredAs, backup } = manifest;
+  const { ended, beganAt } = kernel.view.ledger;
+  hash.update(JSON.stringify([name, salt, restoredAs, kernel.view.executed, beganAt, loader.nowMs]));
+  return { fingerprint: hash.digest("hex"), isClean: ended, turn: kernel.view.executed, backupMs: backup?.wallMs };
 }

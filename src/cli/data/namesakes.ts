@@ -92,13 +92,8 @@ export async function withOwnPart(
 ): Promise<ArchiveSurvey> {
   const lines = await linesToCompare(store, survey, part.name);
   if (!isInDoubt && namesakeWarning(lines) === undefined) return survey;
-  const line = lastLineOf(
-    part,
-    await withOwners(
-      store,
-      survey.lines.filter(({ node }) => node === part.name),
-    ),
-  );
+  const named = survey.lines.filter(({ node }) => node === part.name);
+  const line = lastLineOf(part, await withOwners(store, named));
   if (line !== undefined) return withIncarnation(survey, lines, part.name, line.incarnation)!;
   throw new MaceKenError("MK_ARCHIVE_DAMAGED", `no folder of ${part.name} is known to belong to the restored node`, {
     remedy: "Move the folders of all other nodes with this name out of the archive, and restore without --data-id.",

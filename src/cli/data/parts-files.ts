@@ -1,14 +1,23 @@
 /** The files and locks in the directory of a node in parts, for the commands that read or fill such a directory themselves. */
+import { existsSync } from "node:fs";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Disk } from "../../log/disk/disk.ts";
-import { partsName, replaceFile } from "../../log/disk/data-directory.ts";
+import { partsName, replaceFile, isLockFile } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { markFinished } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts, textOfParts, versionName } from "../../node/discovery/parts-directory.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { gitIgnoreName } from "../../system/files.ts";
 
 /** Whether an entry of such a directory is there because the node has parts. */
 export function isOfParts(entry: string): boolean {
   return /^(?:part-\d+|places)$/.test(entry) || entry.startsWith(partsName) || entry === versionName;
+}
+
+/** The entries of a directory that may be missing, without those that an empty target of a restore may have. */
+export function contentsOf(directory: string): string[] {
+  const names = existsSync(directory) ? withLogErrors(() => new NodeDisk().list(directory)) : [];
+  return names.filter((name) => name !== "lost+found" && name !== gitIgnoreName && !isLockFile(name));
 }
 
 /** Call this when all parts are complete. The file is durable on return. */

@@ -7,7 +7,7 @@ import { resumeCommand } from "../../observe/format/pauses.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import { formatLosses, type LostData } from "./losses.ts";
-import type { StrandedTurns } from "./stranded-turns.ts";
+import { formatStranded, type Stranded } from "../../archive/stretches.ts";
 
 /** The log of a node in one piece, or of one part. */
 export interface RestoreSource {
@@ -209,4 +209,29 @@ function formatParts({ name, parts, before, copiedObjects = 0 }: Restored): stri
       `WARNING: keys of different parts share objects (${copiedObjects}). Each part gets a copy, and will not see what the others change.`,
     );
   return lines;
+}
+
+/** Turns that have reached an archive, and that it cannot restore. */
+export interface StrandedTurns {
+  readonly name: string;
+  /** Null if it is not known. */
+  readonly firstTurn: number | null;
+  readonly lastTurn: number;
+  readonly until: string;
+  /** True if objects have been lost. Otherwise an upload or a removal may have been interrupted. */
+  readonly isHole: boolean;
+  readonly message: string;
+}
+
+export function describeStranded(stranded: Stranded): StrandedTurns {
+  const { node, firstTurn = null, to, hole } = stranded;
+  const until = new Date(to.ms).toISOString();
+  return {
+    name: node,
+    firstTurn,
+    lastTurn: to.turn,
+    until,
+    isHole: hole !== undefined,
+    message: formatStranded(stranded),
+  };
 }

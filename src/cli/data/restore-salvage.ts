@@ -32,10 +32,8 @@ export async function salvage(sources: readonly RestoreSource[], below: string):
     const options = { from, to, salt: manifest.salt, also, onLostAnswers, manifest: () => manifest };
     assertComplete(manifest, withLogErrors(() => copyDirectory(disk, options)).turn);
   });
-  const { turns, lastTurns } = findCut(
-    sources[0]!.manifest.name,
-    parts.map(({ to }) => to),
-  );
+  const directories = parts.map(({ to }) => to);
+  const { turns, lastTurns } = findCut(sources[0]!.manifest.name, directories);
   await inEachPart(parts, async ({ source: { directory: from, manifest, archived }, to, lost }, index) => {
     const lastTurn = turns[index]!;
     const listed = listedFilesOf(to, { upTo: lastTurn === lastTurns[index] ? Infinity : lastTurn, alwaysLoads: true });

@@ -12,9 +12,9 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
-import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
+import { ensureDirectory, partsName, readManifest } from "../../log/disk/data-directory.ts";
 import { requireUnlocked } from "../../log/disk/directory-lock-node.ts";
 import { type Disk, DiskError, pathIn, sizeOfFile } from "../../log/disk/disk.ts";
 import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
@@ -38,9 +38,9 @@ import type { CommandInput } from "../command/command.ts";
 import { ByteProgress } from "../command/progress-line.ts";
 import { type LogTarget, type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
 import { type MovePlan, markReplaced, movedAlready } from "./move.ts";
-import { finishParts, isOfParts, lockAll, logDirectories } from "./parts-files.ts";
+import { finishParts, isOfParts, lockAll, logDirectories, contentsOf } from "./parts-files.ts";
 import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
-import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
+import { ignoreInGit } from "../../system/files.ts";
 
 /** Errors of both methods: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, MK_USAGE, and those of a database. */
 export abstract class RestoreTarget {
@@ -106,6 +106,10 @@ export function temporaryDirectory(input: CommandInput): Disposable & { readonly
   const isBeside = input.values["log"] === undefined && input.flags["dry-run"] !== true;
   const parent = isBeside ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
   mkdirSync(parent, { recursive: true });
+  return temporaryDirectoryIn(parent);
+}
+
+export function temporaryDirectoryIn(parent: string): Disposable & { readonly path: string } {
   const path = makeTemporaryDirectory(parent, "restore");
   return { path, [Symbol.dispose]: () => withLogErrors(() => removeTree(path)) };
 }
@@ -145,7 +149,8 @@ class DirectoryTarget extends RestoreTarget {
     // A lock is named after an inode. Where it cannot keep its directory open, the next new directory may get that inode.
     await locksOfParts.disposeAsync();
     if (involvesParts)
-      for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));
+      for (const entry of contentsOf(directory).filter(isOfParts))
+        withLogErrors(() => removeTree(join(directory, entry)));
     const parts: WrittenLog[] = [];
     for (const [index, to] of logDirectories(directory, this.count).entries())
       parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));
@@ -153,13 +158,9 @@ class DirectoryTarget extends RestoreTarget {
     return { directory, parts, replaced };
   }
 
-  #entries(): string[] {
-    return existsSync(this.#directory) ? withLogErrors(() => this.#disk.list(this.#directory)) : [];
-  }
-
   /** The directory itself comes first, and then the folders of its parts. */
   #lockableDirectories(): string[] {
-    const folders = this.#entries().filter((entry) => /^part-\d+$/.test(entry));
+    const folders = contentsOf(this.#directory).filter((entry) => /^part-\d+$/.test(entry));
     return ["", ...folders].map((entry) => join(this.#directory, entry)).filter(existsSync);
   }
 
@@ -167,12 +168,11 @@ class DirectoryTarget extends RestoreTarget {
   #pathOfReplaced(): string | undefined {
     const disk = this.#disk;
     const directory = this.#directory;
-    const found = this.#entries().filter(
-      (entry) => entry !== "lost+found" && entry !== gitIgnoreName && !isLockFile(entry),
-    );
+    const found = contentsOf(directory);
     const parts = readParts(directory);
     if (found.length === 0 || (parts === undefined && isUnfinished(disk, directory))) return undefined;
-    const manifest = manifestIfReadable(disk, parts === undefined ? directory : partDirectory(directory, 0));
+    const first = parts === undefined ? directory : partDirectory(directory, 0);
+    const manifest = unlessThrown(MaceKenError, () => readManifest(disk, first));
     const isOwn = (parts ?? manifest)?.name === this.name && manifest?.backup === undefined;
     if (isOwn && this.input.values["keep-old"] !== undefined) return pathOfReplaced(this.input, this.name, disk);
     const remedy =
@@ -187,15 +187,6 @@ class DirectoryTarget extends RestoreTarget {
   }
 }
 
-function manifestIfReadable(disk: Disk, directory: string): Manifest | null {
-  try {
-    return readManifest(disk, directory);
-  } catch (error) {
-    if (error instanceof MaceKenError) return null;
-    throw error;
-  }
-}
-
 /** The log of part 0 is claimed throughout. It is cleared first and written last, so it shows whether the restore is complete. */
 class DatabaseTarget extends RestoreTarget {
   readonly #log = this.input.values["log"]!;
@@ -207,14 +198,8 @@ class DatabaseTarget extends RestoreTarget {
     const files: string[][] = [];
     for (const each of names) files.push(await tryClaim(this.#log, each));
     const taken = names.find((_, index) => index >= oldCount && hasData(files[index]!));
-    if (taken !== undefined)
-      throw new MaceKenError(
-        "MK_USAGE",
-        `the database has a node ${taken}, and a part of ${this.name} needs this name`,
-        {
-          remedy: "Restore into another database.",
-        },
-      );
+    const message = `the database has a node ${taken}, and a part of ${this.name} needs this name`;
+    if (taken !== undefined) throw new MaceKenError("MK_USAGE", message, { remedy: "Restore into another database." });
     return this.#pathOfReplaced(files);
   }
 
@@ -227,18 +212,13 @@ class DatabaseTarget extends RestoreTarget {
     const replace = async (first: TargetDirectory): Promise<WrittenNode> => {
       ensureDirectory(first.disk, first.directory);
       await using _ = await lockAll([first.directory]);
-      const replaced = await withTargets(
-        this.input,
-        this.#log,
-        this.#logNames(oldCount).slice(1),
-        (others) => this.#clearOld([first, ...others], move, involvesParts),
-        options,
-      );
+      const clear = (others: readonly TargetDirectory[]) => this.#clearOld([first, ...others], move, involvesParts);
+      const replaced = await withTargets(this.#log, this.#logNames(oldCount).slice(1), clear, options);
       const parts = involvesParts ? await this.#writeOtherParts(oldCount, logs) : [];
       parts[0] = await writeLog(first, logs[0]!);
       return { directory: first.shown, parts, replaced };
     };
-    return withTarget(this.#inputFor(0), replace, options);
+    return withTarget(this.name, this.#log, replace, options);
   }
 
   /**
@@ -286,11 +266,7 @@ class DatabaseTarget extends RestoreTarget {
       ensureDirectory(target.disk, target.directory);
       return action(target);
     };
-    return withTarget(this.#inputFor(index), run, { acceptsLoss: true });
-  }
-
-  #inputFor(index: number): CommandInput {
-    return { ...this.input, arguments: { DIR: nameOfPart(this.name, index) } };
+    return withTarget(nameOfPart(this.name, index), this.#log, run, { acceptsLoss: true });
   }
 
   #logNames(count: number): string[] {

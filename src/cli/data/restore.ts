@@ -15,7 +15,6 @@ import { newIncarnation } from "../../node/process/random-name.ts";
 import { readParts } from "../../node/discovery/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { locationWords, logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
@@ -115,7 +114,7 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const { BACKUP: backup, DIR: directory } = input.arguments;
   const { log, parts } = input.values;
   const isDry = input.flags["dry-run"] === true;
@@ -132,11 +131,11 @@ async function run(input: CommandInput): Promise<number> {
   if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
-  const restoreAll = (): Promise<number> => restoreFrom(input, backup, count);
+  const restoreAll = (): Promise<void> => restoreFrom(input, backup, count);
   return isDry ? restoreAll() : withEarlyMark(input, restoreAll);
 }
 
-async function restoreFrom(input: CommandInput, backup: string, count: number | undefined): Promise<number> {
+async function restoreFrom(input: CommandInput, backup: string, count: number | undefined): Promise<void> {
   const parts =
     input.values["at"] === undefined && !backup.includes("://") ? await partsAt(backup, undefined) : undefined;
   const { isArchive, withArchived } = await import("./archived-moment.ts");
@@ -147,23 +146,18 @@ async function restoreFrom(input: CommandInput, backup: string, count: number | 
     const sources = (parts?.places ?? [backup]).map((each) => ({ directory: each }));
     return restore(input, sources, count);
   }
-  return withArchived(command, input, backup, (moments, skipped) =>
-    restore(
-      input,
-      moments.map((archived) => ({ directory: archived.directory, archived })),
-      count,
-      skipped,
-    ),
-  );
+  return withArchived(command, input, backup, (moments, skipped) => {
+    const sources = moments.map((archived) => ({ directory: archived.directory, archived }));
+    return restore(input, sources, count, skipped);
+  });
 }
 
-async function runRenewal(log: string, input: CommandInput): Promise<number> {
+async function runRenewal(log: string, input: CommandInput): Promise<void> {
   const pausesEffects = shouldPauseEffects(input);
   const nodes = await renewAll(log, pausesEffects);
   const renewed = `${nodes.join(", ") || "no node"}: peers notice at the next contact that the data are older\n`;
   if (input.flags["json"] === true) await printJson({ nodes, ...(pausesEffects && { pausesEffects }) });
   else await print(pausesEffects ? `${renewed}${formatPausedEffects("NAME --log URL")}\n` : renewed);
-  return exitCode.ok;
 }
 
 /**
@@ -204,7 +198,7 @@ async function restore(
   found: readonly Omit<RestoreSource, "manifest">[],
   count = found.length,
   skipped: readonly string[] = [],
-): Promise<number> {
+): Promise<void> {
   const sources = found.map(({ directory, archived }) => ({
     ...requireDirectory(new NodeDisk(), directory),
     archived,
@@ -225,7 +219,6 @@ async function restore(
   const restored: Restored = { ...report, ...(skipped.length > 0 && { skipped }) };
   if (input.flags["json"] === true) await printJson(restored);
   else await print(formatRestored(restored, target === undefined ? "DIR" : locationWords(resolved)));
-  return exitCode.ok;
 }
 
 /** Errors: MK_PARTS_DIFFER. */

@@ -14,7 +14,7 @@ import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
-import { checkListedFiles, type ListedFiles, listedFilesOf, lossesIn } from "./listed-files.ts";
+import { checkListedFiles, type ListedFiles, listedFilesOf, lossesIn, sortedReport } from "./listed-files.ts";
 import { formatLosses, inParts, type LostData } from "./losses.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { assertComplete } from "./restore-report.ts";
@@ -85,11 +85,10 @@ async function verifyDirectory(path: string): Promise<Verified> {
     const report = { name: manifest.name, ...(await verifyBesideNode(disk, directory, manifest)) };
     if (report.problem !== null || report.lastTurn === 0) return report;
     const { files: listed, answers, turn } = await pinListedFiles(disk, directory, manifest.backup !== undefined);
-    const unlisted = withLogErrors(() => listLogFiles(disk, directory)).sorted.flatMap(({ name, number }) => {
+    const unlisted = withLogErrors(() => listLogFiles(disk, directory)).sorted.flatMap(({ number }) => {
       const sizeBytes = disk.pinnedBytes(directory, number);
-      return sizeBytes === undefined || listed.some((id) => id.number === number)
-        ? []
-        : [{ ...notListed, name, sizeBytes }];
+      if (sizeBytes === undefined || listed.some((id) => id.number === number)) return [];
+      return sortedReport(number, sizeBytes, "the state does not list it: it is unfinished or replaced");
     });
     const { reports, problems } = checkListedFiles(disk, directory, listed);
     const other = await problemOf(async () => {
@@ -127,16 +126,6 @@ async function verifyBesideNode(disk: FreezingDisk, directory: string, { salt, b
   return report!;
 }
 
-const notListed: Omit<FileReport, "name" | "sizeBytes"> = {
-  kind: "sorted",
-  usedBytes: 0,
-  groups: 0,
-  marks: 0,
-  records: 0,
-  lastTurn: null,
-  remark: "the state does not list it: it is unfinished or replaced",
-};
-
 /**
  * Returns the sorted files that the state lists, and keeps them open. A running node may write and replace a file while
  * its state is being loaded. So a file counts as missing only if two states list it.
@@ -146,9 +135,8 @@ async function pinListedFiles(disk: FreezingDisk, directory: string, alwaysLoads
   installRuntime();
   const missed = new Set<number>();
   for (let attempt = 1; ; attempt++) {
-    const listed = await readBesideNode(directory, () => listedFilesOf(directory, { pinning: disk, alwaysLoads }), {
-      disk,
-    });
+    const list = (): ListedFiles => listedFilesOf(directory, { pinning: disk, alwaysLoads });
+    const listed = await readBesideNode(directory, list, { disk });
     const missing = listed.files
       .map(({ number }) => number)
       .filter((number) => disk.pinnedBytes(directory, number) === undefined);
@@ -185,15 +173,6 @@ function formatSuccess({ name, lastTurn, lastGroup, lastGroupProved }: Verified,
   return `${name}: no damage ${extent}${lastGroupProved ? "" : `; ${unprovedNote}`}\n`;
 }
 
-function row(file: FileReport): (string | number)[] {
-  return [
-    file.name,
-    file.kind,
-    file.sizeBytes,
-    file.usedBytes,
-    file.groups,
-    file.records,
-    file.lastTurn ?? "-",
-    file.remark ?? "",
-  ];
+function row({ name, kind, sizeBytes, usedBytes, groups, records, lastTurn, remark }: FileReport): (string | number)[] {
+  return [name, kind, sizeBytes, usedBytes, groups, records, lastTurn ?? "-", remark ?? ""];
 }

@@ -1,24 +1,19 @@
-/**
- * Sends a command to the node if it is running, and otherwise carries it out on the data directory: answers questions from
- * what is on disk, and adds changes to the log.
- */
-import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { sendChecked } from "../../node/operators/release-check.ts";
-import type { ControlRequest } from "../../node/operators/command-table.ts";
+import type { ControlRequest, CommandAnswer, CommandName } from "../../node/operators/command-table.ts";
 import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { livingParent } from "../../log/disk/parent-file-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { requireDirectory, readDirectory } from "../../observe/log/read-directory.ts";
+import { requireDirectory } from "../../observe/log/read-directory.ts";
 import type { LogLocation, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { reach } from "../command/ask-running.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
-import { readBesideNode } from "../command/beside-node.ts";
+import { readState } from "../command/beside-node.ts";
 
 export interface NodeAnswer<T> {
   readonly answer: T;
@@ -56,24 +51,18 @@ export async function ask<T>(
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   // The directory may belong to a node that is still starting.
-  const { kernel, unknownClasses, sorted } = await readBesideNode(path, (disk) =>
-    readDirectory(resolve(path), Infinity, disk),
-  );
+  const { kernel, unknownClasses, sorted } = await readState(directory);
   const loaded: LoadedState = { answer: (next) => answerFromState(kernel.view, next), close: () => sorted.close() };
-  let continues = false;
   try {
     const stored = await loaded.answer(request);
-    continues =
-      request.command.startsWith("history") || (stored as { readonly sleepers?: object }).sleepers !== undefined;
-    return {
-      answer: stored as T,
-      running: false,
-      unknownClasses,
-      ...(holder && { holder }),
-      ...(continues && { loaded }),
-    };
-  } finally {
-    if (!continues) loaded.close();
+    const result = { answer: stored as T, running: false, unknownClasses, ...(holder && { holder }) };
+    const { sleepers } = stored as { readonly sleepers?: object };
+    if (request.command.startsWith("history") || sleepers !== undefined) return { ...result, loaded };
+    loaded.close();
+    return result;
+  } catch (error) {
+    loaded.close();
+    throw error;
   }
 }
 
@@ -81,7 +70,9 @@ export async function ask<T>(
  * A function that sends one command to the node and returns its answer. Errors: all errors that the node returns,
  * MK_NODE_SILENT.
  */
-export type SendOrder = <T>(request: ControlRequest) => Promise<T>;
+export type SendOrder = <N extends CommandName>(
+  request: ControlRequest & { readonly command: N },
+) => Promise<CommandAnswer<N>>;
 
 export interface Done<T> {
   readonly result: T;
@@ -110,9 +101,7 @@ export async function operate<T>(path: string, action: (order: SendOrder) => Pro
     const untilMs = performance.now() + restartTimeoutMs;
     while (stopped === undefined) {
       if (remote !== undefined) return remote(request);
-      const { answer, owner: holder } = await reach(directory, request).catch((error: unknown) => {
-        throw asUnknown(error, request);
-      });
+      const { answer, owner: holder } = await reach(directory, request).catch(withUnknownOutcome(request));
       if (answer !== undefined) return answer;
       // A parent's child may take a while to start. It is asked next.
       const hasParent = (await livingParent(directory)) !== undefined;
@@ -157,9 +146,7 @@ function throughDatabase(log: string, node: string, inUse: MaceKenError): Send {
     const { sendThroughDatabase } = await import("../../node/operators/database-commands.ts");
     let whyNotSent = "";
     const send = async (asked: object): Promise<unknown> => {
-      const delivery = await sendThroughDatabase(log, node, asked).catch((error: unknown) => {
-        throw asUnknown(error, request);
-      });
+      const delivery = await sendThroughDatabase(log, node, asked).catch(withUnknownOutcome(request));
       if ("answer" in delivery) return delivery.answer;
       whyNotSent = delivery.whyNotSent;
       return undefined;
@@ -202,25 +189,25 @@ function unreachableError(holder: LockOwner, path: string, directory: string): M
   );
 }
 
-function hasEnded(error: unknown): boolean {
-  return (
-    error instanceof MaceKenError &&
-    error.code === "MK_NODE_SILENT" &&
-    (error.details as { readonly ended?: boolean } | undefined)?.ended === true
-  );
+function isSilence(error: unknown): error is MaceKenError {
+  return error instanceof MaceKenError && error.code === "MK_NODE_SILENT";
 }
 
-/** If the node fell silent after the request was sent, rewrites the error to say that the outcome is unknown. */
-export function asUnknown(error: unknown, { command }: ControlRequest): unknown {
-  if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT") return error;
-  const listCommand = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
-  let remedy = hasEnded(error)
-    ? `Start the node again and check the result (${listCommand}) before you repeat it.`
-    : `${error.remedy} Check the result (${listCommand}) before you repeat it.`;
-  if (["compact", "purge", "forget"].includes(command))
-    remedy = "Repeat the command when the node answers again. That does no harm.";
-  return new MaceKenError("MK_NODE_SILENT", `${error.message}; it is not known whether \`${command}\` was done`, {
-    details: error.details,
-    remedy,
-  });
+function hasEnded(error: unknown): boolean {
+  return isSilence(error) && (error.details as { readonly ended?: boolean } | undefined)?.ended === true;
+}
+
+/** A handler that throws the error on. If the node fell silent after the request was sent, it says that the outcome is unknown. */
+export function withUnknownOutcome({ command }: ControlRequest): (error: unknown) => never {
+  return (error) => {
+    if (!isSilence(error)) throw error;
+    const listCommand = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
+    let remedy = hasEnded(error)
+      ? `Start the node again and check the result (${listCommand}) before you repeat it.`
+      : `${error.remedy} Check the result (${listCommand}) before you repeat it.`;
+    if (["compact", "purge", "forget"].includes(command))
+      remedy = "Repeat the command when the node answers again. That does no harm.";
+    const message = `${error.message}; it is not known whether \`${command}\` was done`;
+    throw new MaceKenError("MK_NODE_SILENT", message, { details: error.details, remedy });
+  };
 }

@@ -18,7 +18,7 @@ import {
 } from "../../node/operators/command-table.ts";
 import type { EntryId, InPart, SleeperCursor } from "../../node/operators/listing.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeInParts, type NodeLogs, type PartLog } from "../command/each-part.ts";
+import { type NodeInParts, type NodeLogs, type PartLog, throwInPart } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson, printWarning } from "../command/output.ts";
@@ -26,6 +26,7 @@ import { usage, wholeNumber } from "../command/parse.ts";
 import { CountProgress } from "../command/progress-line.ts";
 import { ask, type LoadedState, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
+import { formatPartIndexes } from "../../observe/state/missing-parts.ts";
 
 /** A part, or all of a node in one piece. */
 export interface AskedPart {
@@ -178,8 +179,7 @@ export class AskedNode {
       const hasChanged = concurrency === 1 && hasAnswers;
       return this.whole === undefined || (code === "MK_USAGE" && !hasChanged);
     };
-    const askPart = (part: AskedPart): Promise<T> =>
-      action(part).catch((error: unknown) => Promise.reject(inPart(part.index, error)));
+    const askPart = (part: AskedPart): Promise<T> => action(part).catch(throwInPart(part.index));
     const results: T[] = [];
     for (const [i, result] of (await askParts(asked, askPart, { concurrency, isFatal })).entries()) {
       if (result instanceof MaceKenError) this.failures.set(asked[i]!.index!, result);
@@ -257,7 +257,7 @@ export class AskedNode {
         ? JSON.stringify({ ...errorAsJson(error), part })
         : `${error.code}: ${error.message}\n  remedy: ${error.remedy}`,
     );
-    const names = `${failed.length === 1 ? "part" : "parts"} ${failed.map(([part]) => part).join(", ")}`;
+    const names = formatPartIndexes(failed.map(([part]) => part));
     if (!isJson) lines.unshift(`incomplete: this result lacks ${names} of ${this.whole!.name}`);
     process.stderr.write(visibleText(`${lines.join("\n")}\n`));
     return exitCode.incomplete;
@@ -348,8 +348,7 @@ export function onNode(
         ? parts.map(partAt)
         : await (await import("./database-parts.ts")).partsWithLog(log, names, needs);
     const node = new AskedNode(asked, whole);
-    const code = (await action(input, node)) ?? exitCode.ok;
-    return Math.max(code, node.end(input.flags["json"] === true));
+    return Math.max((await action(input, node)) ?? exitCode.ok, node.end(input.flags["json"] === true));
   };
   return (input) => withNode(input, (logs) => run(input, logs), needs);
 }

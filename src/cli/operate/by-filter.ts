@@ -81,7 +81,7 @@ export async function cancelAll<Id extends EntryId>(
   node: AskedNode,
   targets: readonly CancelTarget[],
   idsOf: (target: CancelTarget) => readonly Id[],
-  send: (order: SendOrder, ids: readonly Id[], targets: readonly CancelTarget[]) => Promise<CancelAnswer>,
+  send: (order: SendOrder, ids: readonly Id[], targetAt: (i: number) => CancelTarget) => Promise<CancelAnswer>,
 ): Promise<CancelResult> {
   const cancelled: CancelTarget[] = [];
   const ended: CancelTarget[] = [];
@@ -95,11 +95,7 @@ export async function cancelAll<Id extends EntryId>(
         batch.push(queue[at + batch.length]!.ids[0]!);
         length += JSON.stringify(batch.at(-1)).length + 1;
       }
-      const answer = await send(
-        order,
-        batch,
-        queue.slice(at, at + batch.length).map(({ target }) => target),
-      );
+      const answer = await send(order, batch, (i) => queue[at + i]!.target);
       for (const message of answer.leftRunning ?? []) leftRunning.add(message);
       for (const isCancelled of answer.results) {
         const { target, ids } = queue[at]!;
@@ -132,7 +128,11 @@ export async function printCancelled(
   const { cancelled, ended, leftRunning, running } = result;
   if (!isJson) {
     await print(`${text}${endedText(ended.length)}\n`);
-    return noteLeftRunning(leftRunning);
+    const lines = formatNames(leftRunning.map((message) => `  ${visibleLine(message)}\n`).join(""));
+    // This goes to stderr, so that stdout has only the line that scripts know.
+    if (lines !== "")
+      process.stderr.write(`these messages go on, because a cancellation does not reach them:\n${lines}`);
+    return;
   }
   return printReport({
     cancelled: cancelled.map(({ id }) => id),
@@ -141,13 +141,6 @@ export async function printCancelled(
     ...(leftRunning.length > 0 && { leftRunning }),
     ...runningField(running),
   });
-}
-
-/** It goes to stderr, so that stdout has only the line that scripts know. */
-function noteLeftRunning(messages: readonly string[]): void {
-  if (messages.length === 0) return;
-  const lines = messages.map((message) => `  ${visibleLine(message)}\n`).join("");
-  process.stderr.write(`these messages go on, because a cancellation does not reach them:\n${formatNames(lines)}`);
 }
 
 export function endedText(count: number): string {

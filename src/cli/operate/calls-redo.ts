@@ -1,13 +1,10 @@
 /** `maceken calls redo`: has the node redo the chosen calls, asks again for those whose try still runs, and prints the verdicts. */
 import { MaceKenError } from "../../base/error.ts";
 import { visibleLine } from "../../base/visible-text.ts";
-import type { CancelAnswer } from "../../node/operators/cancel-commands.ts";
-import type { EntryId } from "../../node/operators/listing.ts";
 import type { RedoChoice, RedoReport } from "../../node/operators/redo-command.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { formatRedoneStep } from "../../observe/format/phrase.ts";
 import { countText, print, printReport } from "../command/output.ts";
-import type { SendOrder } from "./ask.ts";
 import type { AskedNode } from "./asked-node.ts";
 import { cancelAll, type CancelTarget, endedText, idsOfCall, idsText, noteDryRun } from "./by-filter.ts";
 
@@ -19,24 +16,18 @@ export async function runRedo(
   isJson: boolean,
 ): Promise<readonly CancelTarget[]> {
   const reports = new Map<CancelTarget, RedoReport>();
-  const send = async (
-    order: SendOrder,
-    ids: readonly EntryId[],
-    batch: readonly CancelTarget[],
-  ): Promise<CancelAnswer> => {
-    const ask = (chosen: RedoReport["again"]) =>
-      order<CancelAnswer<RedoReport | false>>({ command: "calls redo", ...choice, ...chosen });
+  const { cancelled, ended } = await cancelAll(node, targets, idsOfCall, async (order, ids, targetAt) => {
+    const ask = (chosen: RedoReport["again"]) => order({ command: "calls redo", ...choice, ...chosen });
     const results = [...(await ask({ ids })).results];
     for (let [at, report] of results.entries()) {
       if (report && report.result === "busy")
-        process.stderr.write(`waiting for the running try of ${idsText([batch[at]!])}\n`);
+        process.stderr.write(`waiting for the running try of ${idsText([targetAt(at)])}\n`);
       while (report && report.result === "busy") report = (await ask(report.again)).results[0]!;
-      if (report) reports.set(batch[at]!, report);
+      if (report) reports.set(targetAt(at), report);
       results[at] = report;
     }
     return { results: results.map(Boolean) };
-  };
-  const { cancelled, ended } = await cancelAll(node, targets, idsOfCall, send);
+  });
   const calls = cancelled.map((target) => {
     const { again: _, ...report } = reports.get(target)!;
     return { id: target.id, ...(target.part !== undefined && { part: target.part }), ...report };

@@ -12,10 +12,10 @@ import { countText, print, printReport } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
-import { batchesOf, printJsonItems } from "./long-output.ts";
+import { printJsonItems, printEach } from "./long-output.ts";
 import { runRedo } from "./calls-redo.ts";
 import { Spool } from "./spool.ts";
-import { type CancelAnswer, noSuchCall } from "../../node/operators/cancel-commands.ts";
+import { noSuchCall } from "../../node/operators/cancel-commands.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import {
   cancelAll,
@@ -115,7 +115,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
   if (isJson) return printJsonItems(calls.drain());
   const deferred = ids.all.length > 0 || isCancel ? [] : await deferredCalls(node, app, filter);
-  for (const batch of batchesOf(calls.drain())) await print(formatNames(batch.map(callText).join("")));
+  await printEach(calls.drain(), callText);
   if (deferred.length > 0) await print(formatNames(deferred.map(deferredText).join("")));
   else if (calls.count === 0) await print(`no suspended calls${filter === undefined ? "" : " match"}\n`);
 }
@@ -126,8 +126,8 @@ async function cancel(
   filter: WorkFilter | undefined,
   isJson: boolean,
 ): Promise<readonly CancelTarget[]> {
-  const result = await cancelAll(node, targets, idsOfCall, (order, batch) =>
-    order<CancelAnswer>({ command: "calls cancel", ids: batch, filter }),
+  const result = await cancelAll(node, targets, idsOfCall, (order, ids) =>
+    order({ command: "calls cancel", ids, filter }),
   );
   const { cancelled, ended, running } = result;
   const what = filter === undefined ? idsText(cancelled) : countText(cancelled.length, "call");
@@ -153,7 +153,7 @@ async function matchingCalls(node: AskedNode, filter: WorkFilter): Promise<Cance
 type Call = InPart<SuspendedCallReport<EntryId>>;
 
 function callText(call: Call): string {
-  return `${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`;
+  return formatNames(`${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`);
 }
 
 /** Within a part, the calls of sleeping keys come last. */

@@ -8,7 +8,7 @@ import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import { sendChecked } from "../../node/operators/release-check.ts";
 import { type CopyNeeds, withDirectory } from "../command/log-option.ts";
-import { ask, asUnknown, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
+import { ask, type NodeAnswer, type Done, operate, type SendOrder, withUnknownOutcome } from "./ask.ts";
 import type { AskedPart } from "./asked-node.ts";
 
 /** `names` are those of the parts' logs. Errors: those of reading the database. */
@@ -44,9 +44,7 @@ export async function partsWithLog(
         if ((await forward({ command: "status" })) === undefined)
           return withDirectory(name, log, (directory) => operate(directory, action), { skipsSorted: true });
         const order = async (request: ControlRequest): Promise<unknown> => {
-          const answer = await forward(request).catch((error: unknown) => {
-            throw asUnknown(error, request);
-          });
+          const answer = await forward(request).catch(withUnknownOutcome(request));
           if (answer !== undefined) return answer;
           throw new MaceKenError("MK_NODE_NOT_RUNNING", `${name} went away during the command`, {
             remedy: "Check the result with the command's `ls`, and repeat it for what is left.",

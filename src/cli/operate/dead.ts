@@ -228,7 +228,7 @@ async function operateOn(
   let total = new Set(ids).size;
   let sum: DeadAnswer = { done: 0, told: 0, cannotRun: 0, more: false, upTo: 0 };
   const send = async (batch: LetterChoice): Promise<void> => {
-    const answer = await order<DeadAnswer>({ ...request, ...batch });
+    const answer = await order({ ...request, ...batch });
     const { done, told = 0, missing = [], left = 0 } = answer;
     const cannotRun = answer.cannotRun + sum.cannotRun;
     total ||= done + cannotRun + missing.length + left;

@@ -71,41 +71,34 @@ class KeyAsker {
     return withoutLaterEntries(answer);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const loaded of this.#loaded.values()) loaded.close();
   }
 }
 
 async function run(input: CommandInput, node: AskedNode): Promise<number> {
-  const asker = new KeyAsker(node);
-  try {
-    const own = await readTurns(input, asker);
-    const follower = input.flags["calls"] ? new CallFollower(await callReader(input, asker, own)) : undefined;
-    const joined: JoinedHistory = (await follower?.follow(own)) ?? own;
-    const entries = flatten(joined);
-    if (entries.length === 0) await node.warnOfPath(input.arguments["KEY"]);
-    const unread = [...(follower?.unread ?? [])];
-    if (input.flags["json"] === true)
-      await printJson({
-        entries: entries.map(entryAsJson),
-        waiting: joined.waiting.map(waitAsJson),
-        isWhole: own.isWhole,
-        next: own.next,
-        unread: unread.map(([node, { message }]) => ({ node, problem: message })),
-      });
-    else {
-      const problems = unread.flatMap(([node, why]) => [
-        `${node}: not read: ${why.message}`,
-        `  remedy: ${why.remedy}`,
-      ]);
-      const lines = [...entryLines(entries), ...closingLines({ ...own, ...joined }), ...problems];
-      if (entries.some((entry) => entry.isNotFound)) lines.push(whyNotFound);
-      await print(`${lines.map(visibleLine).join("\n")}\n`);
-    }
-    return follower?.lacksEntries === true ? exitCode.incomplete : exitCode.ok;
-  } finally {
-    asker.close();
+  using asker = new KeyAsker(node);
+  const own = await readTurns(input, asker);
+  const follower = input.flags["calls"] ? new CallFollower(await callReader(input, asker, own)) : undefined;
+  const joined: JoinedHistory = (await follower?.follow(own)) ?? own;
+  const entries = flatten(joined);
+  if (entries.length === 0) await node.warnOfPath(input.arguments["KEY"]);
+  const unread = [...(follower?.unread ?? [])];
+  if (input.flags["json"] === true)
+    await printJson({
+      entries: entries.map(entryAsJson),
+      waiting: joined.waiting.map(waitAsJson),
+      isWhole: own.isWhole,
+      next: own.next,
+      unread: unread.map(([node, { message }]) => ({ node, problem: message })),
+    });
+  else {
+    const problems = unread.flatMap(([node, why]) => [`${node}: not read: ${why.message}`, `  remedy: ${why.remedy}`]);
+    const lines = [...entryLines(entries), ...closingLines({ ...own, ...joined }), ...problems];
+    if (entries.some((entry) => entry.isNotFound)) lines.push(whyNotFound);
+    await print(`${lines.map(visibleLine).join("\n")}\n`);
   }
+  return follower?.lacksEntries === true ? exitCode.incomplete : exitCode.ok;
 }
 
 /** A running node may give fewer turns than were asked for. */

@@ -1,7 +1,7 @@
 /** `maceken inspect`: prints the state of a node's services, whether the node is running or not. Changes nothing. */
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
-import type { View } from "../../observe/format/view.ts";
+import { type View, deepest } from "../../observe/format/view.ts";
 import { formatName, pathOfName } from "../../base/service-key.ts";
 import type { CommandArgs } from "../../node/operators/command-table.ts";
 import type { Inspection } from "../../observe/state/inspect.ts";
@@ -9,7 +9,6 @@ import { printPending } from "../../observe/state/pending.ts";
 import { printService, printView } from "../../observe/format/print-view.ts";
 import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
 import { serviceTextsIn, storedNamesOf } from "../../observe/format/typed-keys.ts";
-import { deepest } from "../../observe/format/view.ts";
 import type { NodeAnswer } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

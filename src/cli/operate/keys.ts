@@ -37,14 +37,10 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const path = input.arguments["PATH"];
-  const listed = await readUpToLimit<InPart<KeyReport>>(
-    input,
-    async (after, limit) => {
-      const { answer } = await node.read("keys ls", { path, after, limit });
-      return [answer.keys, answer.more];
-    },
-    ({ service }) => service,
-  );
+  const listed = await readUpToLimit<InPart<KeyReport>>(input, async (after, limit) => {
+    const { keys, more } = (await node.read("keys ls", { path, after, limit })).answer;
+    return { entries: keys, next: more ? (keys.at(-1)?.service ?? null) : null };
+  });
   const { entries: keys, next } = listed;
   if (keys.length === 0) await node.warnOfPath(path);
   if (input.flags["json"] === true) return printReport({ keys, next: next && formatName(next) });

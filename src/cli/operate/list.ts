@@ -3,10 +3,8 @@
  * over the instances of a keyed service.
  */
 import { formatName } from "../../base/service-key.ts";
-import type { CommandAnswer } from "../../node/operators/command-table.ts";
 import { formatListState } from "../../observe/format/list-state.ts";
 import type { ListFigures } from "../../observe/state/key-figures.ts";
-import { type RowReport } from "../../observe/state/row-pages.ts";
 import type { Sortable } from "../../service/list.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printReport, table } from "../command/output.ts";
@@ -14,6 +12,7 @@ import { usage } from "../command/parse.ts";
 import { runningField } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 import { formatFooter, limitOption, readUpToLimit } from "./paging.ts";
+import { unlessThrown } from "../../base/error.ts";
 
 export const command: CommandSpec = {
   name: "list",
@@ -48,19 +47,12 @@ export const command: CommandSpec = {
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
-  const { values, flags, numbers, lists } = input;
+  const { values, flags, lists } = input;
   const list = input.arguments["LIST"];
   const isRebuild = flags["rebuild"] === true;
   if (list !== undefined && !isRebuild) return showRows(input, node, list);
-  const choices = [
-    values["owner"],
-    lists["group"]![0],
-    values["search"],
-    flags["reverse"],
-    numbers["limit"],
-    values["after"],
-  ];
-  if (choices.some((given) => given !== undefined))
+  const hasChoice = ["owner", "search", "limit", "after"].some((name) => values[name] !== undefined);
+  if (hasChoice || flags["reverse"] === true || lists["group"]!.length > 0)
     throw usage(command, isRebuild ? "--rebuild takes a whole list, and no choice of rows" : "LIST is missing");
   if (isRebuild) return rebuild(node, list, flags["json"] === true);
   const { answer } = await node.read("lists ls", {});
@@ -76,9 +68,7 @@ function formatLists(lists: readonly ListFigures[]): string {
 }
 
 async function rebuild(node: AskedNode, list: string | undefined, isJson: boolean): Promise<void> {
-  const { result, running } = await node.write("list rebuild", (order) =>
-    order<CommandAnswer<"list rebuild">>({ command: "list rebuild", list }),
-  );
+  const { result, running } = await node.write("list rebuild", (order) => order({ command: "list rebuild", list }));
   if (isJson) return printReport({ rebuilding: result.lists, ...runningField(running) });
   if (result.lists.length === 0) return print("no lists\n");
   const when = running ? "in the background; `maceken list DIR` shows when it is done" : "when the node starts";
@@ -94,15 +84,11 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
     reverse: input.flags["reverse"] === true || undefined,
   } as const;
   let figures: ListFigures | undefined;
-  const listed = await readUpToLimit<RowReport>(
-    input,
-    async (after, limit) => {
-      const { answer } = await node.read("list rows", { ...query, after, limit });
-      figures = answer.list;
-      return [answer.rows, answer.more];
-    },
-    ({ cursor }) => cursor,
-  );
+  const listed = await readUpToLimit(input, async (after, limit) => {
+    const { answer } = await node.read("list rows", { ...query, after, limit });
+    figures = answer.list;
+    return { entries: answer.rows, next: answer.more ? (answer.rows.at(-1)?.cursor ?? null) : null };
+  });
   const { entries, next } = listed;
   if (entries.length === 0 && query.owner?.includes("/")) await node.warnOfPath(query.owner);
   if (input.flags["json"] === true) return printReport({ list: figures, rows: entries, next });
@@ -121,10 +107,6 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
 }
 
 function parseGroupValue(text: string): Sortable {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null ? text : (value as Sortable);
-  } catch {
-    return text;
-  }
+  const value: unknown = unlessThrown(SyntaxError, () => JSON.parse(text));
+  return value === undefined || (typeof value === "object" && value !== null) ? text : (value as Sortable);
 }

@@ -7,7 +7,6 @@ import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.ts";
-import type { Change } from "../../observe/state/describe-patch.ts";
 import { formatName, isPathName } from "../../base/service-key.ts";
 import { hintForUnknown } from "../../base/removed-names.ts";
 import { withKeyPaths } from "../../observe/format/json-names.ts";
@@ -17,19 +16,19 @@ import { Phrase } from "../../observe/format/phrase.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
+import { type NodeLogs, onlyForOnePart, throwInPart } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { narrowedTo, narrowedToPath } from "../../observe/log/narrowed-turn.ts";
-import type { TurnsRead } from "../../observe/log/read-turns.ts";
+import { type TurnsRead, streamTurns } from "../../observe/log/read-turns.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
 import { Kinds } from "../../service/kinds.ts";
 import { pathMatcher, pathRemedy, trySelectKeys } from "../../observe/state/typed-paths.ts";
-import { batchesOf } from "./long-output.ts";
+import { printEach } from "./long-output.ts";
+import { changeLine } from "../../observe/state/describe-patch.ts";
 
 export const command: CommandSpec = {
   name: "log",
@@ -84,7 +83,7 @@ interface OpenLog {
 }
 
 /** `isOfKind` is given in the second pass for a path such as `tickets` or `orgs/acme/tickets`, which only the log reveals as a kind. */
-async function run(input: CommandInput, node: NodeLogs, isOfKind?: NameTest): Promise<number> {
+async function run(input: CommandInput, node: NodeLogs, isOfKind?: NameTest): Promise<void> {
   const { parts, log, whole } = node;
   const { service, app } = input.values;
   const json = input.flags["json"] === true;
@@ -94,10 +93,7 @@ async function run(input: CommandInput, node: NodeLogs, isOfKind?: NameTest): Pr
     if (input.numbers["from"] !== undefined) throw onlyForOnePart(whole, "--from");
   } else {
     const { directory, manifest } = requireDirectory(new NodeDisk(), parts[0]!.place);
-    if (isGroups) {
-      await printAll(groupLines(groupsOf(new NodeDisk(), directory, manifest.salt), json));
-      return exitCode.ok;
-    }
+    if (isGroups) return printEach(groupLines(groupsOf(new NodeDisk(), directory, manifest.salt), json), asLine);
   }
   if (app !== undefined) await loadApp(app);
   // Only the app knows whether a service is named, and so in part 0, or keyed.
@@ -115,19 +111,18 @@ async function run(input: CommandInput, node: NodeLogs, isOfKind?: NameTest): Pr
     const { index, place } = part;
     const disk = new FreezingDisk();
     const open = async (directory: string): Promise<NameTest | void> => {
-      const opened = await openLog(disk, directory, index, input).catch((error) =>
-        Promise.reject(inPart(index, error)),
-      );
+      const opened = await openLog(disk, directory, index, input).catch(throwInPart(index));
       const wasOpened = isOfKind !== undefined && [undefined, 0, ...partsOfService].includes(index);
-      if (!json && !wasOpened && opened.read.snapshotTurn >= Math.max(1, opened.first))
-        await print(`${index === undefined ? "" : `part ${index}: `}${replacedText(opened.read)}`);
-      logs.push({ index, ...opened });
+      const { snapshotTurn } = opened.read;
+      if (!json && !wasOpened && snapshotTurn >= Math.max(1, opened.first))
+        await print(`${prefixOfPart(index)}turns up to ${snapshotTurn} were replaced by a snapshot\n`);
+      logs.push(opened);
       return openNext();
     };
     return withDirectory(place, log, open, { skipsSorted: true }).finally(() => disk.thaw());
   };
   const ofKind = await openNext();
-  return ofKind === undefined ? exitCode.ok : run(input, node, ofKind);
+  if (ofKind !== undefined) await run(input, node, ofKind);
 }
 
 /** `wholeName` is the name of a node in parts, and undefined for a single log. Returns the test for a second pass, if one is needed. */
@@ -141,27 +136,29 @@ async function printLogs(
   const { last } = input.numbers;
   const json = input.flags["json"] === true;
   const { name, read, first, lastTurn } = logs[0]!;
-  const format = (text: string): string => formatPaths(text, (name) => logs.some(({ read }) => read.hasService(name)));
-  const printMerged = (ofLogs: readonly Generator<ShownTurn>[]): Promise<boolean> => {
-    const turns = byTime(ofLogs);
+  const format = (text: string): string =>
+    formatPaths(text, (name) => logs.some(({ read }) => read.names.hasService(name)));
+  const printMerged = (ofLogs: readonly OpenLog[], narrowing: (read: TurnsRead) => Narrow): Promise<boolean> => {
+    const turns = byTime(ofLogs.map((log) => shownTurns(log, narrowing(log.read))));
     // Each log has been cut to its own last turns already.
     const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
     return printTurns(shown, wholeName ?? name, json, format);
   };
-  if (await printMerged(logs.map(({ read, index }) => turnsAbout(read, isOfKind ?? service, index)))) return;
+  if (await printMerged(logs, (read) => toService(read, isOfKind ?? service))) return;
   // Only the whole log shows that no service has this name, so a field needs a second pass.
   if (service !== undefined && mayBeField(logs, service)) {
     const again = await Promise.all(logs.map(({ disk, directory, index }) => openLog(disk, directory, index, input)));
-    const paths = servicesOfField(service, read.kinds()).map(({ path }) => path);
-    if (await printMerged(again.map(({ read }, i) => turnsAboutField(read, paths, logs[i]!.index)))) return;
+    const paths = servicesOfField(service, read.names.kinds).map(({ path }) => path);
+    const toField: Narrow = (turn) => paths.map((path) => narrowedToPath(turn, path)).find(Boolean);
+    if (await printMerged(again, () => toField)) return;
   }
-  const kinds = read.kinds() ?? new Kinds();
+  const kinds = read.names.kinds ?? new Kinds();
   const selection = service === undefined ? undefined : trySelectKeys(kinds, service);
-  const isKind = selection !== undefined && !(selection instanceof MaceKenError) && selection.name === undefined;
+  const isKind = selection !== undefined && selection.name === undefined;
   if (isKind && isOfKind === undefined) return pathMatcher(kinds, service!);
   if (service !== undefined && !isKind && !logs.some(({ read }) => mayHaveService(read, service))) {
     const ofKinds = kinds.all.size === 0 ? "" : ` ${pathRemedy(kinds, service)}`;
-    if (wholeName === undefined) throw noSuchService(name, service, read.services(), ofKinds);
+    if (wholeName === undefined) throw noSuchService(name, service, read.names.services, ofKinds);
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `${wholeName} has no service ${JSON.stringify(service)}`, {
       remedy: `\`maceken inspect DIR\` lists its services.${ofKinds}`,
     });
@@ -178,49 +175,43 @@ async function openLog(
   path: string,
   index: number | undefined,
   { numbers: { from = 1, last } }: CommandInput,
-): Promise<Omit<OpenLog, "index">> {
+): Promise<OpenLog> {
   const { directory, manifest } = requireDirectory(disk, path);
-  const { streamTurns } = await import("../../observe/log/read-turns.ts");
   const warnOfGap = (firstMissed: number, lastMissed: number): void => {
-    const part = index === undefined ? "" : `part ${index}: `;
+    const part = prefixOfPart(index);
     process.stderr.write(`${part}turns ${firstMissed} to ${lastMissed} are left out: the node has just removed them\n`);
   };
-  const open = (): Omit<OpenLog, "index"> => {
+  const open = (): OpenLog => {
     // No sorted file is read, so none needs to keep its space.
     disk.unpin();
     const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
     if (problem !== null) throw problem;
     const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
     const read = streamTurns(disk, directory, manifest, { first, last: lastTurn }, warnOfGap);
-    return { name: manifest.name, disk, directory, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
+    const { name } = manifest;
+    return { index, name, disk, directory, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
   };
   // A long listing can go on behind turns that the node has removed, but of the last few turns nothing would be left.
   const freezesAtOnce = last !== undefined && (index ?? 0) < maxFrozenParts;
   return readBesideNode(directory, open, { disk, staysFrozen: true, freezesAtOnce });
 }
 
-function replacedText({ snapshotTurn }: TurnsRead): string {
-  return `turns up to ${snapshotTurn} were replaced by a snapshot\n`;
-}
-
-/** A log may be long, so lines are printed while it is read. */
-async function printAll(lines: Iterable<string>): Promise<void> {
-  for (const batch of batchesOf(lines)) await print(`${batch.map(visibleLine).join("\n")}\n`);
-}
+const prefixOfPart = (index: number | undefined): string => (index === undefined ? "" : `part ${index}: `);
+const asLine = (text: string): string => `${visibleLine(text)}\n`;
 
 /** The stored name of the service that the operator has typed; undefined if the turns so far have not had it. */
-function storedNameIn({ kinds, hasService }: TurnsRead, typed: string): string | undefined {
-  return storedNamesOf(typed, kinds()).find(hasService);
+function storedNameIn({ names }: TurnsRead, typed: string): string | undefined {
+  return storedNamesOf(typed, names.kinds).find((name) => names.hasService(name));
 }
 
 /**
  * Also true if the service may be a sleeping key: one that was on disk during all turns of the log appears in none of
  * them.
  */
-function mayHaveService(read: TurnsRead, typed: string): boolean {
-  if (storedNameIn(read, typed) !== undefined || storedNamesOf(typed, read.kinds()).some(read.maySleep)) return true;
+function mayHaveService({ names }: TurnsRead, typed: string): boolean {
+  if (storedNamesOf(typed, names.kinds).some((name) => names.hasService(name) || names.maySleep(name))) return true;
   // A field of a key may not have changed in these turns.
-  return servicesOfField(typed, read.kinds()).some(({ name }) => isPathName(name) && read.hasService(name));
+  return servicesOfField(typed, names.kinds).some(({ name }) => isPathName(name) && names.hasService(name));
 }
 
 /** The stored names of the services of which this path may be a field, each with the path as the log has it. */
@@ -260,21 +251,21 @@ function nothingText(first: number, last: number, service: string | undefined): 
 type ShownTurn = TurnDescription & { readonly part?: number };
 type NameTest = (storedName: string) => boolean;
 type Format = (text: string) => string;
-type ChangeLine = (change: Change, width: number, format: Format) => string;
+/** Returns the share of a turn that is shown, or undefined to leave the turn out. */
+type Narrow = (turn: TurnDescription) => TurnDescription | undefined;
 
-function* turnsAbout(read: TurnsRead, service: string | NameTest | undefined, part?: number): Generator<ShownTurn> {
+function toService(read: TurnsRead, service: string | NameTest | undefined): Narrow {
+  if (typeof service !== "string") return (turn) => (service === undefined ? turn : narrowedTo(turn, service));
   let name: string | undefined;
-  const isChosen: NameTest = typeof service === "function" ? service : (each) => each === (name ?? service);
-  for (const whole of read.turns) {
-    if (typeof service === "string") name ??= storedNameIn(read, service);
-    const turn = service === undefined ? whole : narrowedTo(whole, isChosen);
-    if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
-  }
+  return (turn) => {
+    name ??= storedNameIn(read, service);
+    return narrowedTo(turn, (each) => each === (name ?? service));
+  };
 }
 
-function* turnsAboutField(read: TurnsRead, paths: readonly string[], part?: number): Generator<ShownTurn> {
+function* shownTurns({ read, index: part }: OpenLog, narrow: Narrow): Generator<ShownTurn> {
   for (const whole of read.turns) {
-    const turn = paths.map((path) => narrowedToPath(whole, path)).find((each) => each !== undefined);
+    const turn = narrow(whole);
     if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }
@@ -293,27 +284,18 @@ function* byTime(logs: readonly Generator<ShownTurn>[]): Iterable<ShownTurn> {
 
 /** Returns whether there were any turns. */
 async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolean, format: Format): Promise<boolean> {
-  const { changeLine } = await import("../../observe/state/describe-patch.ts");
   let isAny = false;
-  function* lines(): Iterable<string> {
-    for (const turn of turns) {
-      isAny = true;
-      if (json)
-        yield JSON.stringify(
-          withKeyPaths({ node, ...turn, at: new Date(turn.atMs).toISOString(), changes: turn.changes }),
-        );
-      else yield* turnText(turn, changeLine, format);
-    }
-  }
-  await printAll(lines());
+  const lines = Iterator.from(turns).flatMap((turn) => {
+    isAny = true;
+    if (!json) return turnLines(turn, format);
+    return [JSON.stringify(withKeyPaths({ node, ...turn, at: new Date(turn.atMs).toISOString() }))];
+  });
+  await printEach(lines, asLine);
   return isAny;
 }
 
-function* turnText(
-  { part, turn, atMs, input, changes, kept, sent, patchBytes }: ShownTurn,
-  changeLine: ChangeLine,
-  format: Format,
-): Iterable<string> {
+function* turnLines(shown: ShownTurn, format: Format): Iterable<string> {
+  const { part, turn, atMs, input, changes, kept, sent, patchBytes } = shown;
   const head = `${part === undefined ? "" : `${part}/`}${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input === "birth" ? "first start" : format(input)}`;
   yield `${head}${" ".repeat(Math.max(2, 78 - head.length))}${readableBytes(patchBytes)}`;
   for (const change of changes) yield `    ${changeLine(change, textWidth, format)}`;
@@ -325,34 +307,18 @@ function* turnText(
 const textWidth = 114;
 
 function* groupLines(groups: Iterable<GroupReport>, json: boolean): Iterable<string> {
-  if (!json)
-    yield `${"FILE".padEnd(14)}  ${cell("OFFSET", 9)}  ${cell("GROUP", 9)}  ${cell("TURNS", 19)}  ${cell("BYTES", 9)}  ${cell("DURABLE", 9)}  STATE`;
-  for (const group of groups) {
-    const { file, offset, group: number, baseTurn, lastTurn, payloadBytes, durableGroup, mark } = group;
-    const state = stateOf(group);
-    if (json)
-      yield JSON.stringify({
-        file,
-        offset,
-        group: number,
-        firstTurn: mark ? null : baseTurn + 1,
-        lastTurn,
-        bytes: payloadBytes,
-        durableGroup,
-        state,
-      });
-    else {
-      const turns = mark ? "" : baseTurn + 1 >= lastTurn ? String(lastTurn) : `${baseTurn + 1}-${lastTurn}`;
-      yield `${file.padEnd(14)}  ${cell(offset, 9)}  ${cell(number, 9)}  ${cell(turns, 19)}  ${cell(payloadBytes, 9)}  ${cell(durableGroup, 9)}  ${state}`;
-    }
+  if (!json) yield groupLine("FILE", ["OFFSET", "GROUP", "TURNS", "BYTES", "DURABLE"], "STATE");
+  for (const { file, offset, group, baseTurn, lastTurn, payloadBytes: bytes, durableGroup, ...flags } of groups) {
+    const state = flags.mark ? "mark" : !flags.whole ? "torn" : flags.current ? "ok" : "replaced";
+    const firstTurn = flags.mark ? null : baseTurn + 1;
+    const turns = firstTurn === null ? "" : firstTurn >= lastTurn ? lastTurn : `${firstTurn}-${lastTurn}`;
+    if (json) yield JSON.stringify({ file, offset, group, firstTurn, lastTurn, bytes, durableGroup, state });
+    else yield groupLine(file, [offset, group, turns, bytes, durableGroup], state);
   }
 }
 
-function stateOf({ mark, current, whole }: GroupReport): string {
-  if (mark) return "mark";
-  return !whole ? "torn" : current ? "ok" : "replaced";
-}
+const groupWidths = [9, 9, 19, 9, 9];
 
-function cell(value: string | number, width: number): string {
-  return String(value).padStart(width);
+function groupLine(file: string, figures: readonly (string | number)[], state: string): string {
+  return [file.padEnd(14), ...figures.map((figure, i) => String(figure).padStart(groupWidths[i]!)), state].join("  ");
 }

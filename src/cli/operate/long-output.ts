@@ -15,6 +15,11 @@ export function* batchesOf<T>(items: Iterable<T>): Generator<T[], void> {
   if (batch.length > 0) yield batch;
 }
 
+/** `format` returns whole lines. */
+export async function printEach<T>(items: Iterable<T>, format: (item: T) => string): Promise<void> {
+  for (const batch of batchesOf(items)) await print(batch.map(format).join(""));
+}
+
 /** Prints a JSON array. By default it looks like that of `printReport`. */
 export async function printJsonItems(items: Iterable<unknown>, format = indented): Promise<void> {
   let isEmpty = true;

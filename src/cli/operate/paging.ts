@@ -14,18 +14,15 @@ export interface PagedEntries<T> {
 /** A running node may return fewer entries than were asked for, so `read` is called as often as necessary. */
 export async function readUpToLimit<T>(
   { values, numbers }: CommandInput,
-  read: (after: string | undefined, limit: number) => Promise<readonly [entries: readonly T[], more: boolean]>,
-  cursorOf: (entry: T) => string,
+  read: (after: string | undefined, limit: number) => Promise<PagedEntries<T>>,
 ): Promise<PagedEntries<T>> {
   const limit = numbers["limit"] ?? defaultLimit;
   const entries: T[] = [];
-  let after = values["after"];
-  for (;;) {
-    const [page, more] = await read(after, limit - entries.length);
+  for (let after = values["after"]; ;) {
+    const { entries: page, next } = await read(after, limit - entries.length);
     for (const entry of page) entries.push(entry);
-    if (!more || page.length === 0) return { entries, next: null };
-    after = cursorOf(page.at(-1)!);
-    if (entries.length >= limit) return { entries, next: after };
+    if (next === null || entries.length >= limit) return { entries, next };
+    after = next;
   }
 }
 

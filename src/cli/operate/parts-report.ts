@@ -21,6 +21,7 @@ import type { NodeInParts } from "../command/each-part.ts";
 import { table } from "../command/output.ts";
 import type { NodeAnswer } from "./ask.ts";
 import type { AskedNode, AskedPart, MergedResult, ReadOptions } from "./asked-node.ts";
+import { standbysOf } from "../../node/operators/merge-dashboards.ts";
 
 interface PartStatus extends NodeStatus {
   readonly part: number;
@@ -68,13 +69,12 @@ export async function describeParts(
     const { answer, running = false, holder } = answered.find(({ index }) => index === part) ?? {};
     const owner = owners?.[part];
     const other = running ? undefined : (holder ?? (owner && { pid: owner.pid, host: owner.host }));
-    const followers = machines?.filter(({ follows, isLost }) => !isLost && follows.includes(part));
     return {
       part,
       running,
       ...(other === undefined ? {} : { holder: other }),
       ...(running || other !== undefined ? { host: owner?.host ?? hostname() } : {}),
-      ...(followers && { standbys: followers.map(({ host }) => host) }),
+      ...(machines && { standbys: standbysOf(machines, part) }),
       ...(answer ?? { problem: node.failures.get(part)!.message }),
       ...(views[part] === undefined || (!running && other === undefined) ? {} : { missingParts: views[part] }),
     };
@@ -192,7 +192,7 @@ export function partsText(status: PartsStatus): string {
 
 type Notice = Required<Pick<Attention, "what" | "why" | "remedy">>;
 
-function attentionOf({ parts, totals, missingParts }: PartsStatus): Notice[] {
+export function troublesOfParts({ parts, totals, missingParts }: PartsStatus): Notice[] {
   const notices = missingParts.map(
     ({ part, cause, why, remedy, sinceMs, seenFrom }): Notice => ({
       what: `part ${part} ${causeTexts[cause]}`,
@@ -205,14 +205,8 @@ function attentionOf({ parts, totals, missingParts }: PartsStatus): Notice[] {
   return mixed === undefined ? notices : [...notices, { what: "versions are mixed", ...mixed }];
 }
 
-/** For the line `needs attention`; undefined if nothing does. The end of the output has the details. */
-export function attentionSummary(status: PartsStatus): string | undefined {
-  const titles = attentionOf(status).map(({ what }) => what);
-  return titles.join("; ") || undefined;
-}
-
 function attentionText(status: PartsStatus): string {
-  const lines = attentionOf(status).map(({ what, why, remedy }) => `${what}: ${why}\n  remedy: ${remedy}\n`);
+  const lines = troublesOfParts(status).map(({ what, why, remedy }) => `${what}: ${why}\n  remedy: ${remedy}\n`);
   return lines.length === 0 ? "" : `\n${lines.join("")}`;
 }
 

@@ -31,34 +31,34 @@ export const command: CommandSpec = {
   run: onNode(run, { skipsSorted: true }),
 };
 
+const head = [
+  "NAME",
+  "STATE",
+  "SENT",
+  "ACKNOWLEDGED",
+  "WAITING",
+  "BYTES",
+  "RECEIVED",
+  "CONSUMED",
+  "DATA ID",
+  "TLS KEY",
+];
+
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const json = input.flags["json"] === true;
   const name = input.arguments["NAME"];
   if (input.arguments["ACTION"] === "ls") {
     if (name !== undefined) throw usage(command, `unexpected argument ${JSON.stringify(name)}`);
     const { answer } = await node.read("peers ls", {});
-    if (json) await printJson(answer);
-    else if (answer.length === 0) await print("no peers\n");
-    else
-      await print(
-        table(
-          ["NAME", "STATE", "SENT", "ACKNOWLEDGED", "WAITING", "BYTES", "RECEIVED", "CONSUMED", "DATA ID", "TLS KEY"],
-          answer.map(row),
-        ),
-      );
-    return;
+    if (json) return printJson(answer);
+    return print(answer.length === 0 ? "no peers\n" : table(head, answer.map(row)));
   }
   if (name === undefined) throw usage(command, "peers forget needs the name of a peer");
-  const parts = isPart(node, name) ? await partsThatRefuse(node, name) : node.parts.slice(0, 1);
+  const own = node.whole && { node: node.whole.name, index: 0, count: node.parts.length };
+  const parts = indexOfPart(own, name) !== undefined ? await partsThatRefuse(node, name) : node.parts.slice(0, 1);
   const { running } = await node.operate((order) => order({ command: "peers forget", peer: name }), parts);
   if (json) await printJson({ name, done: "forget", ...runningField(running) });
   else await print(`${name} is forgotten${running ? "" : "; calls that wait for it fail when the node starts"}\n`);
-}
-
-function isPart({ whole }: AskedNode, peer: string): boolean {
-  return (
-    whole !== undefined && indexOfPart({ node: whole.name, index: 0, count: whole.places.length }, peer) !== undefined
-  );
 }
 
 /**

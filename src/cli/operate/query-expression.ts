@@ -3,7 +3,7 @@
  * from outside of their class.
  */
 import { isName } from "../../base/address.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { stripTypes } from "../../compile/text/strip-types.ts";
 import { classOfInstance, StandInRecord } from "../../heap/classes/class-registry.ts";
@@ -86,13 +86,8 @@ function compiled(expression: string): string {
 }
 
 function canBeVariable(name: string): boolean {
-  if (name === "services") return false;
-  try {
-    new Function(name, '"use strict"');
-    return true;
-  } catch {
-    return false; // The name is a reserved word.
-  }
+  // A reserved word cannot be a parameter.
+  return name !== "services" && unlessThrown(SyntaxError, () => new Function(name, '"use strict"')) !== undefined;
 }
 
 /** Matches `.#name`. It also matches string literals, so that their content is skipped. */

@@ -12,7 +12,6 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { withNode } from "../command/log-option.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, statesOf, warnOfOutdated } from "../command/node-states.ts";
@@ -64,7 +63,7 @@ export const command: CommandSpec = {
 const tableRows = 100;
 const csvRowsInMemory = 5_000;
 
-async function run({ arguments: given, values, numbers, flags }: CommandInput, node: NodeLogs): Promise<number> {
+async function run({ arguments: given, values, numbers, flags }: CommandInput, node: NodeLogs): Promise<void> {
   if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
   const emptyLine = flags["quote-empty"] === true ? '""' : "";
   const at = parseMoment(command, values["at"]);
@@ -79,29 +78,16 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   const result = evaluate(given["EXPRESSION"]!, servicesOfParts(states, onProgress), kindsOfParts(states, onProgress));
   const found = itemsOf(result);
   if (found === undefined) {
-    if (flags["csv"] === true) await printCsv(`${csvCell(result) || emptyLine}\n`);
-    else if (flags["json"] === true) await printJson(plainOf(result) ?? null);
-    else await print(`${printView(viewOf(result))}\n`);
-    return exitCode.ok;
+    if (flags["csv"] === true) return printCsv(`${csvCell(result) || emptyLine}\n`);
+    return flags["json"] === true ? printJson(plainOf(result) ?? null) : print(`${printView(viewOf(result))}\n`);
   }
   const all = evaluateItems(found);
   const { skip = 0, limit } = numbers;
   const areEntries = result instanceof Map;
-  if (flags["json"] === true)
-    await printJsonItems(pageOf(all, skip, limit), (item) => JSON.stringify(plainOf(item)) ?? "null");
-  else if (flags["csv"] === true) await printItemsAsCsv(pageOf(all, skip, limit), areEntries, emptyLine);
+  const page = all.drop(skip).take(limit ?? Infinity);
+  if (flags["json"] === true) await printJsonItems(page, (item) => JSON.stringify(plainOf(item)) ?? "null");
+  else if (flags["csv"] === true) await printItemsAsCsv(page, areEntries, emptyLine);
   else await printTable(all, skip, limit ?? tableRows, areEntries);
-  return exitCode.ok;
-}
-
-/** Reads no item behind the page. */
-function* pageOf(items: Iterable<unknown>, skip: number, limit = Infinity): Generator<unknown, void> {
-  let count = 0;
-  for (const item of items) {
-    count++;
-    if (count > skip) yield item;
-    if (count >= skip + limit) return;
-  }
 }
 
 /** The first line needs the columns of all items, so the rows wait in a spool. */
@@ -133,13 +119,8 @@ async function printTable(all: Iterable<unknown>, skip: number, limit: number, a
     total++;
   }
   const { columns, rows } = rowsOf(items, areEntries);
-  if (rows.length > 0)
-    await print(
-      table(
-        columns,
-        rows.map((row) => row.map(cellText)),
-      ),
-    );
+  const cells = rows.map((row) => row.map(cellText));
+  if (rows.length > 0) await print(table(columns, cells));
   const next = skip + rows.length;
   const more = next < total ? `; --skip ${next} shows the next` : "";
   const count = rows.length === total ? "" : `${rows.length.toLocaleString("en")} of `;

@@ -14,7 +14,7 @@ import { causeTexts, type MissingPart } from "../../observe/state/missing-parts.
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { type AskedNode, onNode, type PartResult } from "./asked-node.ts";
 import {
-  attentionSummary,
+  troublesOfParts,
   describeParts,
   type PartsStatus,
   partsText,
@@ -48,11 +48,8 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
-  const status = await node.read(
-    "status",
-    { countsCalls: true },
-    node.parts.length > 1 ? { send: retryUntilReported() } : {},
-  );
+  const options = node.parts.length > 1 ? { send: retryUntilReported() } : {};
+  const status = await node.read("status", { countsCalls: true }, options);
   if (node.whole === undefined) await printOnePiece(status.parts[0]!, isJson);
   else await printParts(await describeParts(node, node.whole, status), isJson);
 }
@@ -63,8 +60,8 @@ function printParts(status: PartsStatus, isJson: boolean): Promise<void> {
   // The process ID and the uptime belong to single parts.
   const { pid: _, uptimeMs: __, ...figures } = totals;
   const isAnyRunning = status.parts.some(({ running }) => running);
-  const needsAttention = attentionSummary(status);
-  const shown = needsAttention === undefined ? figures : { needsAttention, ...figures };
+  const titles = troublesOfParts(status).map(({ what }) => what);
+  const shown = titles.length === 0 ? figures : { needsAttention: titles.join("; "), ...figures };
   return print(figuresText(runningText(status), shown, isAnyRunning) + partsText(status));
 }
 
@@ -97,7 +94,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
   const lines: Line[] = [["running", running]];
   for (const [name, value] of Object.entries(rest)) {
     lines.push([words(name), value]);
-    if (name === "keyedServices") lines.push(...keyLines(kinds, lists, erasing));
+    if (name === "keyedServices") lines.push(...keyLines(figures));
   }
   if (spare !== undefined) lines.push(["spare", spareText(spare)]);
   const paused = pausedEffects?.includes("") ? "all" : pausedEffects?.join(", ");
@@ -123,11 +120,7 @@ function spareText(spare: SpareFigures | null): string {
   return `pid ${spare.pid} ${state}, and uses ${readableBytes(spare.memoryBytes)}`;
 }
 
-function keyLines(
-  kinds: KeyFigures["kinds"] = [],
-  lists: KeyFigures["lists"] = [],
-  erasing: KeyFigures["erasing"] = [],
-): Line[] {
+function keyLines({ kinds = [], lists = [], erasing = [] }: KeyFigures): Line[] {
   const lines = kinds.map(
     ({ name, keys, asleep }): Line => [
       `kind ${name}`,
@@ -162,13 +155,9 @@ function show(value: unknown): string {
   if (Array.isArray(value)) return value.map(show).join(", ") || "none";
   if (isMissingPart(value)) return `part ${value.part} ${causeTexts[value.cause]} (${value.why})`;
   if (isHostPort(value)) return showHostPort(value);
-  if (typeof value === "object" && value !== null && Object.values(value).every(isHostPort))
-    return (
-      Object.entries(value)
-        .map(([name, at]) => `${name} ${showHostPort(at)}`)
-        .join(", ") || "none"
-    );
-  return typeof value === "object" && value !== null ? JSON.stringify(value) : String(value);
+  if (typeof value !== "object") return String(value);
+  if (!Object.values(value).every(isHostPort)) return JSON.stringify(value);
+  return show(Object.entries(value).map(([name, at]) => `${name} ${showHostPort(at)}`));
 }
 
 function isMissingPart(value: unknown): value is MissingPart {

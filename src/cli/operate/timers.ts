@@ -6,7 +6,7 @@ import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/sta
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { countText, print, printWarning, TableLayout } from "../command/output.ts";
-import { batchesOf, printJsonItems } from "./long-output.ts";
+import { printJsonItems, printEach } from "./long-output.ts";
 import { Spool } from "./spool.ts";
 import { timersOfCallsText } from "../../observe/format/phrase.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
@@ -60,8 +60,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const others = `${timersOfCallsText(ofCalls)} \`maceken calls ls\` shows the calls.\n`;
   if (timers.count === 0) return print(ofCalls === 0 ? `no timers${filter === undefined ? "" : " match"}\n` : others);
   await print(layout.line(head));
-  for (const batch of batchesOf(withoutRepeats(timers.drain())))
-    await print(batch.map((timer) => layout.line(rowOf(timer))).join(""));
+  await printEach(withoutRepeats(timers.drain()), (timer) => layout.line(rowOf(timer)));
   // Scripts read the table line by line.
   if (ofCalls > 0) process.stderr.write(others);
 }

@@ -10,14 +10,14 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName } from "../command/dashboards-file.ts";
 import { type PageNode, servePage } from "./dev-page.ts";
 import { DevProcess } from "./dev-process.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { nodeKey } from "./key.ts";
 import { namedApps } from "../command/load-app.ts";
-import { print } from "../command/output.ts";
+import { print, printStyled } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
 import { isFreeOnLoopback } from "../../system/ports.ts";
 import { removeCommand } from "../../system/shell.ts";
+import { visibleText } from "../../base/visible-text.ts";
 
 const defaultHttpPort = 8080;
 const defaultPeerPort = 7101;
@@ -76,7 +76,7 @@ interface DevNode {
   readonly parts: { readonly count: number; readonly isOptional: boolean } | undefined;
 }
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const nodes = nodesOf(input.lists["APP"]!, input.values["data"] ?? "data", input.lists["parts"]!);
   const first = { http: input.numbers["http"] ?? defaultHttpPort, listen: input.numbers["listen"] ?? defaultPeerPort };
   const stopping = stopRequested().then(() => "stop");
@@ -90,7 +90,6 @@ async function run(input: CommandInput): Promise<number> {
     if (why === "stop") break;
   }
   page?.stop();
-  return exitCode.ok;
 }
 
 async function startPage(
@@ -157,9 +156,9 @@ async function startAll(
     if (nodes.length > 1) args.push(...peers, "--listen", `127.0.0.1:${listen[i]}`);
     if (parts !== undefined) args.push("--parts", String(parts.count));
     const how = JSON.stringify({ dashboards, onlyIfKeyed: parts?.isOptional });
-    const mark = coloured(`${name.padEnd(width)} | `, i);
+    const mark = styleText(colours[i % colours.length]!, `${name.padEnd(width)} | `);
     return new DevProcess(file, [how, ...args], {
-      line: (text) => void print(`${mark}${text}\n`),
+      line: (text) => void printStyled(`${mark}${visibleText(text)}\n`),
       settled(lastCode) {
         if (lastCode !== undefined && dataDoNotFit.has(lastCode)) void print(startAfresh(nodes));
         if (lastCode === "MK_ADDRESS_IN_USE") {
@@ -200,10 +199,6 @@ const dataDoNotFit: ReadonlySet<string> = new Set([
 function startAfresh(nodes: readonly DevNode[]): string {
   const remove = removeCommand(nodes.map(({ data }) => data));
   return `\nIf you do not need what the nodes have stored: press Ctrl-C, \`${remove}\`, and start again.\n\n`;
-}
-
-function coloured(text: string, i: number): string {
-  return process.stdout.isTTY && process.stdout.hasColors() ? styleText(colours[i % colours.length]!, text) : text;
 }
 
 async function freePorts(first: number, count: number, planned: readonly number[]): Promise<number[]> {

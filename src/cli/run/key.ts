@@ -10,7 +10,6 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { claimParts, requireOwnFolder, partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { logOption } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
 import { withTarget } from "../command/target-directory.ts";
@@ -31,19 +30,18 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const known = await keyInLog(input);
   const { key, isNew } =
     known !== undefined
       ? { key: known, isNew: false }
-      : await withTarget(input, async ({ directory, keep }) => {
+      : await withTarget(input.arguments["DIR"]!, input.values["log"], async ({ directory, keep }) => {
           const found = await nodeKey(directory);
           if (found.isNew) keep(join(directory, identityName));
           return found;
         });
   if (input.flags["json"] === true) await printJson({ key, new: isNew });
   else await print(`${key}\n`);
-  return exitCode.ok;
 }
 
 /** The key of a node whose log is in a database, which may be running; undefined if it has none yet. */

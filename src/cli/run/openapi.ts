@@ -6,7 +6,6 @@ import { visibleText } from "../../base/visible-text.ts";
 import { describe } from "../../node/openapi/document.ts";
 import { classesOfApp } from "../../node/openapi/service-classes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { printJson } from "../command/output.ts";
 
@@ -24,21 +23,16 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run({ arguments: given, values }: CommandInput): Promise<number> {
+async function run({ arguments: given, values }: CommandInput): Promise<void> {
   const file = given["FILE"]!;
   const app = await loadApp(file);
   const { at, warnings } = describe(app, classesOfApp(app, "node"), parse(file).name);
   const document = at(values["server"]?.replace(/(?<=.)\/$/, "") ?? app.httpOptions?.basePath ?? "/");
   for (const warning of warnings) console.error(`warning: ${visibleText(warning)}`);
   const out = values["out"];
-  if (out === undefined) await printJson(document);
-  else write(out, `${JSON.stringify(document, null, 2)}\n`);
-  return exitCode.ok;
-}
-
-function write(file: string, text: string): void {
+  if (out === undefined) return printJson(document);
   try {
-    writeFileSync(file, text);
+    writeFileSync(out, `${JSON.stringify(document, null, 2)}\n`);
   } catch (error) {
     throw new MaceKenError("MK_USAGE", `--out: ${messageOf(error)}`, {
       remedy: "Name a file in a folder that you can write to.",

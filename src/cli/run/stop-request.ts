@@ -2,6 +2,7 @@
  * Notices when a node in the foreground should stop: on SIGTERM or SIGINT, when its terminal closes, and when npm ends.
  * npm starts commands through a shell and does not pass signals on to them. Stops nothing itself.
  */
+import { constants } from "node:os";
 import { hasLostParent } from "../../system/processes.ts";
 
 const npmPollMs = 100;
@@ -25,14 +26,11 @@ export async function hurriedBySignal(wait: Promise<unknown>, endWait: () => voi
 export function stopRequested(): Promise<string | undefined> {
   return new Promise((resolve) => {
     let count = 0;
-    for (const [signal, number] of [
-      ["SIGTERM", 15],
-      ["SIGINT", 2],
-    ] as const) {
+    for (const signal of ["SIGTERM", "SIGINT"] as const) {
       process.on(signal, () => {
         count++;
         if (count === 2 && (hurry !== undefined || isSecondSignalExpected)) return hurry?.();
-        if (count > 1) process.exit(128 + number);
+        if (count > 1) process.exit(128 + constants.signals[signal]);
         resolve(undefined);
       });
     }

@@ -6,7 +6,6 @@ import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { parameterNames } from "../../service/parameters.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { printJson } from "../command/output.ts";
 
@@ -29,7 +28,7 @@ interface Unchecked {
   readonly type: string;
 }
 
-async function run({ arguments: given, flags }: CommandInput): Promise<number> {
+async function run({ arguments: given, flags }: CommandInput): Promise<void> {
   const app = await loadApp(given["FILE"]!);
   const kinds = [...app.kinds.all.values()].map(({ path, type }) => [path, type] as const);
   const rows = [...classesOfApp(app, "node"), ...kinds].flatMap(([service, type]) =>
@@ -42,7 +41,6 @@ async function run({ arguments: given, flags }: CommandInput): Promise<number> {
   else
     for (const { service, message, parameter, type } of rows)
       console.log(visibleText(`${service}.${message}(${parameter}): ${type}`));
-  return exitCode.ok;
 }
 
 function uncheckedOf(type: ServiceClass, message: string): [parameter: string, text: string][] {

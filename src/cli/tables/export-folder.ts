@@ -16,7 +16,7 @@ import {
   rmSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readParts } from "../../node/discovery/parts-directory.ts";
@@ -98,9 +98,6 @@ function requireOutsideOfData(path: string, given: string): void {
 }
 
 function isDataDirectory(path: string): boolean {
-  try {
-    return readParts(path) !== undefined || readManifest(new NodeDisk(), path) !== null;
-  } catch {
-    return false; // It cannot be read, or another program's file has the name of a manifest.
-  }
+  // The folder may be unreadable, or another program's file may have the name of a manifest.
+  return Boolean(unlessThrown(Error, () => readParts(path) ?? readManifest(new NodeDisk(), path)));
 }

@@ -1,11 +1,10 @@
 /** `maceken export`: writes the tables of `maceken sql` into files. The node may be running and is not disturbed. */
-import { closeSync, openSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { DiskError } from "../../log/disk/disk.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { csvLine, csvStyles } from "../command/csv.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, warnOfOutdated } from "../command/node-states.ts";
@@ -45,7 +44,7 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const { format = "jsonl", owner } = input.values;
   const at = parseMoment(command, input.values["at"]);
   const given = input.arguments["FOLDER"]!;
@@ -62,7 +61,9 @@ async function run(input: CommandInput): Promise<number> {
     tables = found.tables;
     const files = new Map(tables.map((each) => [each, folder!.add(fileOf(each))]));
     if (database !== undefined) await writeParquet(database, files, folder.unfinished);
-    else for (const [each, path] of files) writeText(path, format === "csv" ? csvOf(each) : jsonLinesOf(each));
+    else
+      for (const [each, path] of files)
+        await writeFile(path, format === "csv" ? csvOf(each) : jsonLinesOf(each), { flag: "wx" });
     folder.finish();
   } catch (error) {
     folder?.abandon();
@@ -70,30 +71,14 @@ async function run(input: CommandInput): Promise<number> {
     throw isOfFiles ? cannotWrite(given, error) : error;
   }
   const files = tables.map((each) => ({ table: each.name, path: join(given, fileOf(each)), rows: each.rowCount }));
-  if (input.flags["json"] === true) await printJson({ files });
-  else
-    await print(
-      table(
-        ["FILE", "ROWS"],
-        files.map(({ path, rows }) => [path, rows]),
-      ),
-    );
-  return exitCode.ok;
+  const rows = files.map((file) => [file.path, file.rows]);
+  await (input.flags["json"] === true ? printJson({ files }) : print(table(["FILE", "ROWS"], rows)));
 }
 
 function cannotWrite(folder: string, cause: unknown): MaceKenError {
   return new MaceKenError("MK_DIRECTORY_UNUSABLE", `cannot write the export into ${folder}: ${messageOf(cause)}`, {
     cause,
   });
-}
-
-function writeText(path: string, pieces: Iterable<string>): void {
-  const file = openSync(path, "wx");
-  try {
-    for (const piece of pieces) writeFileSync(file, piece);
-  } finally {
-    closeSync(file);
-  }
 }
 
 function* jsonLinesOf(source: SpooledTable): Generator<string, void> {

@@ -144,7 +144,7 @@ class TableReader {
     // The key of a kind with `wasUnnamed` may be typed without its kind.
     const key = typedSegments(typed).length > 1 ? undefined : kinds.keyOf(name);
     const selection = trySelectKeys(kinds, key === undefined ? typed : formatPath(segmentsOfKey(key)));
-    if (selection instanceof MaceKenError) return;
+    if (selection === undefined) return;
     const top = selection.owner ?? selection.name;
     if (top === undefined || part.keys.isErasing(top)) return;
     for (const { kind, prefix } of selection.ranges) this.#readKind(part, kinds, kinds.find(kind), prefix);

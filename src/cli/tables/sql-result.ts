@@ -2,12 +2,13 @@
 import type * as DuckDb from "@duckdb/node-api";
 import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
 import { countText, print, TableLayout } from "../command/output.ts";
-import { batchesOf, printJsonItems } from "../operate/long-output.ts";
+import { batchesOf, printJsonItems, printEach } from "../operate/long-output.ts";
 import { shortCell } from "../operate/query-rows.ts";
 import { Spool } from "../operate/spool.ts";
 import { bigintType, csvRows, jsonRowWriter, numberJson } from "./cells.ts";
 import type { DuckDbApi } from "./duckdb.ts";
 import type { Column } from "./table.ts";
+import { unlessThrown } from "../../base/error.ts";
 
 export interface SqlResult {
   readonly names: readonly string[];
@@ -58,12 +59,7 @@ function jsonOf(api: DuckDbApi, value: DuckDb.DuckDBValue, type: DuckDb.DuckDBTy
 
 /** DuckDB's JSON may have NaN and trailing commas, which other readers refuse. Such a text becomes a string. */
 function strictJson(json: string): string {
-  try {
-    JSON.parse(json);
-    return json.trim();
-  } catch {
-    return JSON.stringify(json);
-  }
+  return unlessThrown(SyntaxError, () => JSON.parse(json)) === undefined ? JSON.stringify(json) : json.trim();
 }
 
 function textOf(json: string): string {
@@ -97,7 +93,7 @@ export async function printAsTable({ names, rows }: SqlResult): Promise<void> {
     spool.add(cells);
   }
   await print(layout.line(names));
-  for (const batch of batchesOf(spool.drain())) await print(batch.map((row) => layout.line(row)).join(""));
+  await printEach(spool.drain(), (row) => layout.line(row));
   await print(`${countText(spool.count, "row")}\n`);
 }
 

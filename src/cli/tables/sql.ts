@@ -5,7 +5,6 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, warnOfOutdated } from "../command/node-states.ts";
@@ -57,7 +56,7 @@ interface SqlAnswer {
   readonly notes: readonly string[];
 }
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const { csv = false, json = false } = input.flags;
   if (csv && json) throw usage(command, "use either --csv or --json");
   const at = parseMoment(command, input.values["at"]);
@@ -67,8 +66,7 @@ async function run(input: CommandInput): Promise<number> {
   if (statement === undefined) {
     const { tables, outdatedCount } = await read({ spoolDirectory: undefined });
     warnOfOutdated(outdatedCount);
-    await printTables(tables, input);
-    return exitCode.ok;
+    return printTables(tables, input);
   }
   const { api, answer, sources, notes } = await answerOf(statement, read);
   for (const note of notes) process.stderr.write(`${visibleLine(note)}\n`);
@@ -77,7 +75,6 @@ async function run(input: CommandInput): Promise<number> {
   else if (csv) await printAsCsv(result, sources);
   else if (answer.statementType === api.StatementType.EXPLAIN) await printAsPlan(result);
   else await printAsTable(result);
-  return exitCode.ok;
 }
 
 /**

@@ -1,7 +1,6 @@
 /** Finds the suspended functions that hold a group of a list, or loop over its pages: for `maceken upgrade --dry-run`. */
 import { type CallFrame, frameFields } from "../../async/call-frame.ts";
 import { describeFrame, isSuspended } from "../../async/suspended-calls.ts";
-import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { groupIn, type ListGroup } from "../../lists/list-group.ts";
@@ -43,23 +42,18 @@ export class HeldLists {
       visitChildren(service, (child) => {
         if (canHaveChildren(child)) roots.push(child);
       });
-    for (const object of reachableFrom(state, roots)) this.#add(object);
+    for (const object of reachableFrom(state, roots)) this.add(object);
   }
 
-  addSleeper({ objects }: StoredSubgraph): void {
-    for (const object of objects) this.#add(object);
-  }
-
-  #add(frame: object): void {
+  /** Ignores any object that is not the frame of a suspended function. */
+  add(frame: object): void {
     if (!Object.hasOwn(frame, "$at") || !isSuspended(frame)) return;
     const variables = Object.entries(frame).filter(([name]) => !frameFields.has(name));
     const groups = variables.flatMap(([, value]) => groupsIn(value, maxSearch.depth));
     for (const [list, { owner }] of new Map(groups.map((group) => [group.list, group]))) {
       const { title } = describeFrame(frame as CallFrame);
       const isRemoved = this.#app.kinds.lists.get(list)?.isGlobal !== (owner === null);
-      const held = this.#found.get(`${title} ${list}`) ?? { function: title, list, isRemoved, count: 0 };
-      held.count++;
-      this.#found.set(`${title} ${list}`, held);
+      this.#found.getOrInsert(`${title} ${list}`, { function: title, list, isRemoved, count: 0 }).count++;
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
-import { firstValue, joinedBy, type MergeRules, minOf, merged } from "../../observe/state/merged.ts";
+import { firstValue, joinedBy, type MergeRules, minOf, merged, maxOf } from "../../observe/state/merged.ts";
 import { maxDuplicateExamples, type ListWait } from "../../lists/group-census.ts";
 import { maxNamedFailures } from "./try-sleepers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
@@ -14,10 +14,10 @@ export function mergeTrials(...findings: readonly [UpgradeTrial, ...Partial<Upgr
     upgradedBefore: firstValue,
     repeatedVersion: firstValue,
     error: firstValue,
-    pauseMs: (pauses) => Math.max(...pauses),
+    pauseMs: maxOf,
     classes: joinedBy(({ name, storedName }) => `${name} ${storedName}`),
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
-    resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),
+    resume: joinedBy((each) => `${each.class} ${each.entry}`),
     rebuiltLists: joinedBy(({ name }) => name),
     comparedLists: joinedBy(({ name }) => name),
     listWaits: mergeWaits,
@@ -30,8 +30,6 @@ export function mergeTrials(...findings: readonly [UpgradeTrial, ...Partial<Upgr
     changed: joinedBy(({ service }) => service, { first }),
     changedBefore: joinedBy(({ service }) => service, { first }),
     changedObjects: joinedBy((objects) => objects.class, { first }),
-    goneAwaits: (lists) => [...new Set(lists.flat())],
-    changedSchedules: (lists) => [...new Set(lists.flat())],
     changedTimers: joinedBy(({ target }) => target, { example: firstValue }),
     warnings: joinedBy(({ message }) => message),
     notes: joinedBy(({ message }) => message, { fields: firstValue }),
@@ -43,8 +41,8 @@ export function mergeTrials(...findings: readonly [UpgradeTrial, ...Partial<Upgr
 function mergeWaits<Cause extends string>(waits: (readonly ListWait<Cause>[])[]): ListWait<Cause>[] {
   const merge = joinedBy<ListWait<Cause>>(({ list }) => list, {
     cause: (causes) => causes.find((cause) => cause === "groups") ?? causes[0]!,
-    keysOfOwner: (counts) => Math.max(...counts),
-    seconds: (estimates) => Math.max(...estimates),
+    keysOfOwner: maxOf,
+    seconds: maxOf,
   });
   return merge(waits);
 }

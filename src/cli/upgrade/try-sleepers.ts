@@ -98,7 +98,7 @@ export class SleeperFindings {
     let changes: KeyChanges | undefined;
     const error = this.#trials.try(sleeper, {
       loaded: (subgraph) => {
-        this.#heldLists.addSleeper(subgraph);
+        for (const object of subgraph.objects) this.#heldLists.add(object);
         const hasChangedClass = this.#countObjects(sleeper, subgraph);
         if (!isDue && !hasChangedClass) return;
         this.#trials.addEarlierFields(sleeper, subgraph);

@@ -256,6 +256,7 @@ export function tryUpgrade(
   const names = namedServices(kernel.view.state, app);
   const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
+  const whyOnlyCompared = (list: ListFigures) => (list.rebuilding === undefined ? list.comparing : undefined);
   const comparedLists = error === null ? listsInPass(kernel.view, whyOnlyCompared) : [];
   const ofHeap: UpgradeTrial = {
     node: manifest.name,
@@ -342,10 +343,6 @@ function passMsPerKey({ keys }: KernelView, trialsMs: number): number {
   return (trialsMs + awake * passMsPerAwakeKey) / Math.max(1, awake + asleep);
 }
 
-function whyOnlyCompared({ rebuilding, comparing }: ListFigures): string | undefined {
-  return rebuilding === undefined ? comparing : undefined;
-}
-
 function listsInPass(
   kernel: KernelView,
   reasonOf: (list: ListFigures) => string | undefined,
@@ -361,11 +358,7 @@ function listsInPass(
 
 /** How many messages the records send to each peer. */
 function messagesIn(records: Uint8Array, kernel: Kernel): UpgradeTrial["messages"] {
-  const counts = new Map<string, number>();
-  for (const { sent } of headsIn(records))
-    for (const { index } of sent) {
-      const peer = kernel.view.channels.at(index)?.peer ?? `channel ${index}`;
-      counts.set(peer, (counts.get(peer) ?? 0) + 1);
-    }
-  return [...counts].map(([to, count]) => ({ to, count }));
+  const sent = Iterator.from(headsIn(records)).flatMap((head) => head.sent);
+  const byPeer = Map.groupBy(sent, ({ index }) => kernel.view.channels.at(index)?.peer ?? `channel ${index}`);
+  return Array.from(byPeer, ([to, messages]) => ({ to, count: messages.length }));
 }

@@ -57,8 +57,7 @@ export function changesByService({
   for (const change of changes) {
     if (change.what === "new") continue;
     const service = serviceOrKind(change);
-    const known = found.get(service) ?? { service, values: 0, isPart: isPart === true, first: [] };
-    found.set(service, known);
+    const known = found.getOrInsert(service, { service, values: 0, isPart: isPart === true, first: [] });
     known.values += change.count ?? 1;
     if (known.first.length < maxExamples) known.first.push(changeLine(change, maxLineLength));
   }

@@ -8,7 +8,7 @@ import { inPart, type NodeLogs } from "../command/each-part.ts";
 import { withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { invalidKinds } from "../../keys/life/service-check.ts";
-import { withCodeWarnings } from "./code-warnings.ts";
+import { withCodeWarnings, resumeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { countText, errorAsJson, print, printError, printReport } from "../command/output.ts";
 import { ProgressLine } from "../command/progress-line.ts";
@@ -17,7 +17,6 @@ import { formatPaths } from "../../observe/format/format-names.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
-import { resumeWarnings } from "./resume-warnings.ts";
 import { formatSuspendedFate } from "../../executor/start/suspended-fates.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
 import { mapParts } from "../data/map-parts.ts";
@@ -131,29 +130,23 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   ]);
   section("classes", trial.classes.flatMap(classRows));
   section("changes", changedObjectRows(trial.changedObjects ?? []));
+  const listRows = (how: string, lists: UpgradeTrial["comparedLists"] = []): string[] =>
+    lists.map(({ name, keys, reason }) => `${name}  ${how} ${countText(keys, "key")}, because ${reason}`);
   section("lists", [
-    ...trial.rebuiltLists.map(
-      ({ name, keys, reason }) => `${name}  rebuilt from ${countText(keys, "key")}, because ${reason}`,
-    ),
-    ...(trial.comparedLists ?? []).map(
-      ({ name, keys, reason }) => `${name}  compared with ${countText(keys, "key")}, because ${reason}`,
-    ),
+    ...listRows("rebuilt from", trial.rebuiltLists),
+    ...listRows("compared with", trial.comparedLists),
     ...trial.duplicates.flatMap(duplicateRows),
     ...trial.heldLists.map(formatHeldList),
   ]);
   section("who waits", [...pauseRows(trial), ...listWaitRows(trial)]);
-  if (isRollback)
-    section(
-      "stays as is",
-      changedBefore === undefined
-        ? [`what the upgrade to version ${fromVersion} changed; the log does not have that turn any more`]
-        : changedBefore.flatMap(changeRows),
-    );
-  if (isRollback)
+  if (isRollback) {
+    const unknown = `what the upgrade to version ${fromVersion} changed; the log does not have that turn any more`;
+    section("stays as is", changedBefore?.flatMap(changeRows) ?? [unknown]);
     section("later", [
       `when a newer version is deployed again, upgraded(${toVersion}) runs a second time`,
       "a start that would repeat its steps needs --repeat-upgrade",
     ]);
+  }
   section("sleeping", sleepingRows(trial));
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);

@@ -29,10 +29,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const skipsDamage = input.flags["skip-damaged"] === true || undefined;
   const { result, lost } = await runJob(node, { command: "compact", skipsDamage }, "merging");
   const { before, after } = result;
-  if (input.flags["json"] === true) await printJson({ before, after, ...(lost.length > 0 && { lost }) });
-  else if (before.files + after.files === 0) await print("nothing to compact: the node has no sorted files\n");
-  else
-    await print(
-      `${[`before: ${formatSize(before)}; after: ${formatSize(after)}`, ...formatLosses(lost)].join("\n")}\n`,
-    );
+  if (input.flags["json"] === true) return printJson({ before, after, ...(lost.length > 0 && { lost }) });
+  if (before.files + after.files === 0) return print("nothing to compact: the node has no sorted files\n");
+  await print(`${[`before: ${formatSize(before)}; after: ${formatSize(after)}`, ...formatLosses(lost)].join("\n")}\n`);
 }

@@ -40,11 +40,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const keys = input.lists["KEY"]!;
   const isAll = input.flags["all"] === true;
   if (isAll === keys.length > 0) throw usage(command, "forget needs either keys or --all");
-  const { result, running, lost } = await runJob(
-    node,
-    { command: "forget", names: isAll ? undefined : keys },
-    "reading",
-  );
+  const names = isAll ? undefined : keys;
+  const { result, running, lost } = await runJob(node, { command: "forget", names }, "reading");
   const { forgotten = [] } = result;
   const others = keys.filter((key) => !forgotten.includes(key));
   if (others.length > 0 && forgotten.length === 0)

@@ -15,7 +15,7 @@ export interface JobDone extends Done<SortedAnswer> {
 /** Takes the parts one after the other. `doing`: the word for the progress line. */
 export async function runJob(
   node: AskedNode,
-  request: Extract<ControlRequest, { readonly command: "compact" | "forget" | "purge" }>,
+  request: ControlRequest<"compact" | "forget" | "purge">,
   doing: string,
   parts = node.parts,
 ): Promise<JobDone> {
@@ -24,7 +24,7 @@ export async function runJob(
   const runInPart = async (order: SendOrder, { index }: AskedPart): Promise<SortedAnswer> => {
     let shortage: string | undefined;
     for (let job: string | undefined; ;) {
-      const answer = await order<SortedAnswer>({ ...request, job });
+      const answer = await order({ ...request, job });
       job = answer.job;
       if (job === undefined) {
         const inPart = index === undefined ? {} : { part: index };

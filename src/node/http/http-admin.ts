@@ -13,6 +13,8 @@ import { ParsedBody, type HttpAnswer, type HttpExchange } from "./http-exchange.
 import { bodyFormat, pathOf } from "./http-request.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 
+const metricsType = "text/plain; version=0.0.4; charset=utf-8";
+
 export interface AdminOptions {
   /** The name of the node. */
   readonly name: string;
@@ -22,9 +24,9 @@ export interface AdminOptions {
   isStopping?(): boolean;
   /** Whether this process is a standby that could take over at once. */
   isStandby?(): boolean;
-  metrics(): { readonly contentType: string; readonly body: string };
+  metrics(): string;
   /** In a node with parts, `handle` answers with this instead of `metrics`. */
-  readonly metricsOfParts?: (() => Promise<ReturnType<AdminOptions["metrics"]>>) | undefined;
+  readonly metricsOfParts?: (() => Promise<string>) | undefined;
   /** Answers a question of the dashboard's page with JSON. Errors: those that the page shows. */
   ask(question: unknown): Promise<string>;
   /** Who may use `node.admin`, and who may read /metrics on the port of the services. Default: everybody. */
@@ -98,7 +100,7 @@ export class AdminPages {
     const refusal = page === "/metrics" && metricsAccess !== "open" && refusalOf(exchange.allHeaders(), metricsAccess);
     if (refusal) exchange.answer(errorAnswer(refusal, errorFormat));
     else if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
-      void metricsOfParts().then(({ contentType, body }) => exchange.answer(textAnswer(contentType, body)));
+      void metricsOfParts().then((body) => exchange.answer(textAnswer(metricsType, body)));
     else if (page === "/find" || page === "/history") this.#askAcrossNodes(exchange, access, page);
     else if (page === "/ask" && exchange.method === "POST")
       this.#ask(exchange, access, page, (answer) => exchange.answer(answer));
@@ -124,8 +126,7 @@ export class AdminPages {
       if (why !== undefined) return errorAnswer(new MaceKenError("MK_HELD_BACK", why), errorFormat);
       return textAnswer("text/plain", "ready\n");
     }
-    const { contentType, body } = this.#options.metrics();
-    return textAnswer(contentType, body);
+    return textAnswer(metricsType, this.#options.metrics());
   }
 
   /** `?node=NAME` says which node is meant, so that a client learns of a wrong address before it sends a token. */

@@ -5,13 +5,13 @@
  */
 import { statfsSync } from "node:fs";
 import { type DurablePromise, pending } from "../../async/durable-promise.ts";
-import { firstLine, MaceKenError } from "../../base/error.ts";
+import { firstLine, MaceKenError, unlessThrown } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
-import { isOwnPart } from "../../observe/state/own-parts.ts";
+import { isOwnPart } from "../../observe/state/peers.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { namedKey } from "../../observe/key-table.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
@@ -32,7 +32,7 @@ import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { type LetterSort, sortOfLetter } from "./dead-letters.ts";
-import { resumeCommand } from "../../observe/format/pauses.ts";
+import { resumeCommand, type OperatorPause } from "../../observe/format/pauses.ts";
 import { mismatchNotice, mismatchReports } from "./mismatch-reports.ts";
 import { framesBelow, titleOfFrame } from "../../async/suspended-calls.ts";
 
@@ -70,10 +70,10 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
       why,
       remedy: "Nothing is lost. The node accepts requests again by itself as soon as the cause is gone.",
     });
+  const freeBytes = directory === undefined ? Infinity : freeBytesOf(directory);
   if (directory !== undefined)
-    found.push(...shortDisk(freeBytesOf(directory), watched.figures().log?.snapshotBytes ?? 0, directory));
-  if (hasSleepFigures(kernel))
-    found.push(...sleepTroubles(kernel, directory === undefined ? Infinity : freeBytesOf(directory)));
+    found.push(...shortDisk(freeBytes, watched.figures().log?.snapshotBytes ?? 0, directory));
+  if (hasSleepFigures(kernel)) found.push(...sleepTroubles(kernel, freeBytes));
   const behind = kernel.executed - kernel.durable;
   if (behind > maxUnsyncedTurns)
     found.push({
@@ -145,13 +145,9 @@ async function deadLetters(kernel: KernelView): Promise<Attention[]> {
 }
 
 function freeBytesOf(directory: string): number {
-  try {
-    const { bavail, bsize } = statfsSync(directory);
-    return bavail * bsize;
-  } catch {
-    // Not every file system reports its free space.
-    return Infinity;
-  }
+  // Not every file system reports its free space.
+  const space = unlessThrown(Error, () => statfsSync(directory));
+  return space === undefined ? Infinity : space.bavail * space.bsize;
 }
 
 /** A log has segments in reserve, so requests may be accepted for minutes after the disk has become full. */
@@ -364,15 +360,12 @@ function slowHandlers(kernel: KernelView, slowTurns: readonly SlowTurn[], nowMs:
  * that have waited longest for a reply are read.
  */
 function* oldCalls(kernel: KernelView, beforeMs: number): Iterable<readonly [WaitingCall | undefined, NodeState]> {
-  let sleeping: NodeState[] = [];
-  try {
+  // A failed read is reported by itself.
+  const sleeping = unlessThrown(MaceKenError, () => {
     const waiters = firstKeys(kernel.keys.asleep.byOldestCall(maxSleepingCalls), 5 * maxSleepingCalls);
-    sleeping = Array.from(waiters, (key) => key.read().state);
-  } catch (error) {
-    // A failed read is reported by itself.
-    if (!(error instanceof MaceKenError)) throw error;
-  }
-  for (const state of [...sleeping, kernel.state]) {
+    return Array.from(waiters, (key) => key.read().state);
+  });
+  for (const state of [...(sleeping ?? []), kernel.state]) {
     for (const call of state.suspended ?? [])
       yield [call.since > beforeMs ? undefined : { promise: call.promise, call }, state];
     for (const job of jobsAbove(unansweredMessages(state, beforeMs))) yield [job, state];
@@ -511,21 +504,15 @@ function pausedEffects({ state, options }: KernelView): Attention[] {
   const isRestored = state.restoredAt !== undefined;
   const areAll =
     isRestored && paused.length > 0 && Object.keys(options.app.effects).every((name) => paused.includes(name));
-  const pauses = [
-    ...(areAll ? [null] : paused).map((effect) => ({
-      what: `${effect ?? "Every effect"} is paused`,
-      pause: { effect },
-    })),
-    ...pausedOwners.map(({ owner, effect }) => ({
-      what: `${effect ?? "every effect"} is paused for ${owner}`,
-      pause: { owner, effect },
-    })),
-  ];
-  return pauses.slice(0, maxOfKind).map(({ what, pause }) => ({
+  const pauses: OperatorPause[] = [...(areAll ? [null] : paused).map((effect) => ({ effect })), ...pausedOwners];
+  return pauses.slice(0, maxOfKind).map(({ owner, effect }) => ({
     level: "warn",
-    what,
+    what:
+      owner === undefined
+        ? `${effect ?? "Every effect"} is paused`
+        : `${effect ?? "every effect"} is paused for ${owner}`,
     why: `${isRestored ? "a restore or " : ""}an operator has paused it: what asks for it waits`,
-    remedy: `Resume it as soon as it can safely run: ${resumeCommand(pause)}`,
+    remedy: `Resume it as soon as it can safely run: ${resumeCommand({ owner, effect })}`,
     see: "effects",
   }));
 }

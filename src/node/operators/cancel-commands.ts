@@ -17,8 +17,8 @@ import { nameOfService } from "../../turn/state/service-table.ts";
 import { type WaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
-import type { NodeWriter } from "./command-row.ts";
-import type { EntryId } from "./listing.ts";
+import { type Check, naturalNumber, type NodeWriter, text } from "./command-row.ts";
+import { type EntryId, filterBy } from "./listing.ts";
 
 export interface CancelAnswer<Result = boolean> {
   /** For each of the first IDs of the request: whether it was cancelled, and had not ended before. */
@@ -26,6 +26,9 @@ export interface CancelAnswer<Result = boolean> {
   /** The messages that the cancelled calls waited for, such as `billing/till.charge`. Absent for timers. */
   readonly leftRunning?: readonly string[];
 }
+
+export const callId: Check<EntryId> = { accepts: (value) => naturalNumber.accepts(value) || text.accepts(value) };
+export const callFilter = filterBy("service", "method", "olderThanMs");
 
 export const answerAfterMs = 2_000;
 const batches = { goalMs: 100, maxCount: 128 };
@@ -115,13 +118,10 @@ function stillWaits(state: NodeState, { promise }: WaitingCall): boolean {
 
 /** Each ID is `NAME@NUMBER`, with the stored name of the timer's service. */
 export function cancelTimers(node: NodeWriter, ids: readonly string[]): Promise<CancelAnswer> {
-  return cancelEach(node, ids, async (text) => {
-    const [name = "", id] = text.split(callIdSeparator);
+  return cancelEach(node, ids, async (idInKey) => {
+    const [name = "", id] = idInKey.split(callIdSeparator);
     let isFound = false;
-    const onFound = (): void => {
-      isFound = true;
-    };
-    await node.operate({ kind: "cancelTimer", name, id: Number(id), onFound });
+    await node.operate({ kind: "cancelTimer", name, id: Number(id), onFound: () => (isFound = true) });
     return isFound;
   });
 }

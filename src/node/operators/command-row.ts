@@ -100,7 +100,7 @@ export interface MergedNode {
 
 export interface CommandRow<Target, Args, Result, Node = MergedNode> {
   /** A check for each argument. Other fields of a request are ignored, because a newer client may send more. */
-  readonly arguments: Readonly<Record<string, Check<unknown>>>;
+  readonly arguments: Checks;
   /** A condition on several arguments together. */
   isValid?(args: Args): boolean;
   /** Whether the command may change the node. On a stopped node, such a command needs the lock of the log. */
@@ -162,9 +162,8 @@ export const naturalNumber: Check<number> = {
   accepts: (value): value is number => Number.isSafeInteger(value) && (value as number) >= 0,
 };
 
-export function exactly<const T>(expected: T): Check<T> {
-  return { accepts: (value): value is T => value === expected };
-}
+/** An option that is either on, or absent. */
+export const flag: Check<true | undefined> = { accepts: (value) => value === undefined || value === true };
 
 export function listOf<T>(item: Check<T>): Check<readonly T[]> {
   return { accepts: (value): value is readonly T[] => Array.isArray(value) && value.every(item.accepts) };

@@ -24,8 +24,6 @@ import { countTimersOfCalls, isOfProgram, type TimerReport, timerReport } from "
 import { waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import {
   answersIn,
-  type Check,
-  exactly,
   listOf,
   naturalNumber,
   type NodeReader,
@@ -36,8 +34,16 @@ import {
   unknownCommand,
   type WriteRow,
   writes,
+  flag,
 } from "./command-row.ts";
-import { type DeadAnswer, deadLetterReport, type LetterChoice, letterIds, operateOnLetters } from "./dead-letters.ts";
+import {
+  type DeadAnswer,
+  deadLetterReport,
+  type LetterChoice,
+  letterIds,
+  operateOnLetters,
+  letterArguments,
+} from "./dead-letters.ts";
 import {
   type EffectAnswer,
   type EffectChoice,
@@ -47,13 +53,16 @@ import {
   type PauseAnswer,
   type PauseChoice,
   pauseEffects,
+  effectListArguments,
+  effectArguments,
+  pauseArguments,
 } from "./effect-commands.ts";
 import { keyCommands } from "./key-commands.ts";
-import { cancelCalls, cancelTimers, noSuchCall } from "./cancel-commands.ts";
+import { cancelCalls, cancelTimers, noSuchCall, callFilter, callId } from "./cancel-commands.ts";
 import { filterBy, type InPart, listing, sleeperArguments } from "./listing.ts";
 import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
 import { mergeStatus, statusOf } from "./node-status.ts";
-import { redoCalls } from "./redo-command.ts";
+import { redoCalls, redoArguments } from "./redo-command.ts";
 import { sortedCommands } from "./sorted-commands.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
@@ -69,14 +78,9 @@ import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 
 const after = optional(naturalNumber);
 
-const callFilter = filterBy("service", "method", "olderThanMs");
-const letterFilter = filterBy("service", "method", "code");
-
 const ownersShown = 20;
 /** A running node counts each source of a backlog for this long, so that its answer comes before the caller's timeout. */
 const countBacklogMs = 2_000;
-
-const callId: Check<number | string> = { accepts: (value) => naturalNumber.accepts(value) || text.accepts(value) };
 
 export const inspectArguments = {
   path: text,
@@ -86,12 +90,12 @@ export const inspectArguments = {
   items: optional(naturalNumber),
   skip: optional(naturalNumber),
   /** False leaves out the pending work, which takes long to describe where there is much. */
-  pending: optional(exactly(false)),
+  pending: optional<false>({ accepts: (value) => value === false }),
 };
 
 export const commandTable = {
   status: reads({
-    arguments: { countsCalls: optional(exactly(true)) },
+    arguments: { countsCalls: flag },
     answer: (node, { countsCalls }) => statusOf(node, countsCalls),
     merge: mergeStatus,
   }),
@@ -110,7 +114,7 @@ export const commandTable = {
   }),
 
   snapshot: writes({
-    arguments: { searchesNames: optional(exactly(true)) },
+    arguments: { searchesNames: flag },
     answer: async ({ names, snapshot }, { searchesNames }) =>
       searchesNames && names !== undefined ? { ...(await names.search()), searchesNames } : snapshot(),
   }),
@@ -204,26 +208,12 @@ export const commandTable = {
     answer: (node, { ids, filter }) => cancelCalls(node, ids, filter),
   }),
 
-  "calls redo": writes({
-    arguments: {
-      ids: listOf(callId),
-      filter: callFilter,
-      token: optional(text),
-      dryRun: optional(exactly(true)),
-      force: optional(exactly(true)),
-    },
-    answer: (node, choice) => redoCalls(node, choice),
-  }),
+  "calls redo": writes({ arguments: redoArguments, answer: redoCalls }),
 
   "dead ls": listing({
     field: "letters",
     arguments: {
-      after,
-      ids: optional(listOf(naturalNumber)),
-      peer: optional(text),
-      owner: optional(text),
-      filter: letterFilter,
-      skipsMissing: optional(exactly(true)),
+      ...letterArguments,
       /** True leaves the arguments of a message unshortened, unless they are very large. */
       whole: unchecked<boolean | undefined>(),
     },
@@ -241,8 +231,8 @@ export const commandTable = {
 
   "effects ls": listing({
     field: "effects",
-    arguments: { after, owner: optional(text), ids: optional(listOf(naturalNumber)), effect: optional(text) },
-    entries: (node, choice) => listedEffects(node, choice),
+    arguments: effectListArguments,
+    entries: listedEffects,
     idOf: (entry) => ("read" in entry ? entry.id : entry.effect.call),
     report: (entry, { kernel }) => reportOfListed(entry, kernel),
     extra: ({ kernel }) => pausesOf(kernel.state),
@@ -313,16 +303,7 @@ function listedTimer(timer: TimerState, state: NodeState, isFiltered: boolean): 
 
 function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise<DeadAnswer>> {
   return writes({
-    arguments: {
-      ids: optional(listOf(naturalNumber)),
-      peer: optional(text),
-      owner: optional(text),
-      all: optional(exactly(true)),
-      filter: letterFilter,
-      skipsMissing: optional(exactly(true)),
-      after,
-      upTo: optional(naturalNumber),
-    },
+    arguments: letterArguments,
     // A request that names no letters must not mean all of them.
     isValid: ({ ids, peer, owner, all }) => [ids, peer, owner, all].filter((given) => given !== undefined).length === 1,
     answer: (node, choice) => operateOnLetters(node, action, choice),
@@ -332,7 +313,7 @@ function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise
 
 function effectCommand(action: "retry" | "drop"): WriteRow<EffectChoice, Promise<EffectAnswer>> {
   return writes({
-    arguments: { ids: listOf(naturalNumber), all: optional(exactly(true)) },
+    arguments: effectArguments,
     answer: (node, choice) => operateOnEffects(node, action, choice),
     merge: (answers) => merged(answersIn(answers)),
   });
@@ -340,7 +321,7 @@ function effectCommand(action: "retry" | "drop"): WriteRow<EffectChoice, Promise
 
 function pauseCommand(action: "pause" | "resume"): WriteRow<PauseChoice, Promise<PauseAnswer>> {
   return writes({
-    arguments: { names: listOf(text), owner: optional(text) },
+    arguments: pauseArguments,
     answer: (node, choice) => pauseEffects(node, action, choice),
     merge: (answers) => merged(answersIn(answers)),
     isBroadcast: true,

@@ -136,10 +136,7 @@ function sharedSnapshot(target: ControlTarget, take: () => Promise<void>): NodeW
 function blanksOf(names: BackupNames): BlanksAnswer {
   const found = names.blanks();
   if (found === undefined) return {};
-  const definitions = Array.from(
-    found.definitions,
-    ([shape, bytes]) => [shape, Buffer.from(bytes).toString("base64")] as const,
-  );
+  const definitions = Array.from(found.definitions, ([shape, bytes]) => [shape, bytes.toBase64()] as const);
   return { turn: found.turn, definitions };
 }
 

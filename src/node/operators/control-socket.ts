@@ -5,12 +5,13 @@
  * The path of a socket has a maximum length, and data directories may have longer paths. So the socket lies in a
  * temporary directory, under a name made from the data directory's real path; a file in the data directory says where.
  */
+import { once } from "node:events";
 import { performance } from "node:perf_hooks";
 import { chmodSync, lstatSync, realpathSync, rmSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve as absolute } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
 import { contentHash } from "../../base/hash.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
@@ -76,18 +77,17 @@ export async function startControlSocket(
     });
   }
   return {
-    close: () =>
-      new Promise((resolve) => {
-        try {
-          rmSync(note, { force: true });
-        } catch {
-          // The file then names a socket where nobody answers, as after a crash.
-        }
-        // The callback of `close` is not awaited, because it would wait for connections that a `Conversation` has taken over.
-        server.close();
-        for (const socket of sockets) socket.destroy();
-        setImmediate(resolve);
-      }),
+    async close() {
+      try {
+        rmSync(note, { force: true });
+      } catch {
+        // The file then names a socket where nobody answers, as after a crash.
+      }
+      // The callback of `close` is not awaited, because it would wait for connections that a `Conversation` has taken over.
+      server.close();
+      for (const socket of sockets) socket.destroy();
+      await new Promise<void>((resolve) => setImmediate(resolve));
+    },
   };
 }
 
@@ -276,12 +276,8 @@ async function answer(
   directory: string,
   handle: (request: unknown) => Promise<unknown>,
 ): Promise<Answered> {
-  let asked: { directory?: unknown; request?: unknown } | null;
-  try {
-    asked = JSON.parse(line) as { directory?: unknown; request?: unknown } | null;
-  } catch {
-    return failure(new MaceKenError("MK_USAGE", "the request is not JSON"));
-  }
+  const asked = unlessThrown(SyntaxError, () => JSON.parse(line) as { directory?: unknown; request?: unknown } | null);
+  if (asked === undefined) return failure(new MaceKenError("MK_USAGE", "the request is not JSON"));
   // A copy of a data directory names the socket of the original node, which must not answer for the copy.
   if (typeof asked?.directory !== "string" || !isSamePath(asked.directory, directory))
     return { text: JSON.stringify({ ok: false, elsewhere: true }) };
@@ -346,22 +342,19 @@ function temporaryDirectories(): string[] {
   return hasProcessRoots() && bytes > maxPathBytes ? ["/tmp", usual] : [usual, "/tmp"];
 }
 
-function listen(path: string, connected: (socket: Socket) => void): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer(connected);
-    server.maxConnections = maxConnections;
-    server.on("error", reject);
-    server.listen({ path, exclusive: true }, () => {
-      server.unref();
-      try {
-        if (hasSocketFiles()) chmodSync(path, 0o600);
-        resolve(server);
-      } catch (error) {
-        server.close();
-        reject(error as Error);
-      }
-    });
-  });
+async function listen(path: string, connected: (socket: Socket) => void): Promise<Server> {
+  const server = createServer(connected);
+  server.maxConnections = maxConnections;
+  // A connection that cannot be accepted must not end the node.
+  server.on("error", () => {});
+  await once(server.listen({ path, exclusive: true }), "listening");
+  try {
+    if (hasSocketFiles()) chmodSync(path, 0o600);
+    return server.unref();
+  } catch (error) {
+    server.close();
+    throw error;
+  }
 }
 
 /**

@@ -3,17 +3,15 @@
  * commands, so they are loaded with the dashboard and not at a node's start.
  */
 import { performance } from "node:perf_hooks";
-import { compareTexts } from "../../base/first-items.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { partOfTypedKey, serviceTextsIn, storedNamesOf, typedSegments } from "../../observe/format/typed-keys.ts";
 import { keySummary, type KeyTable, keyTable, namedKey, tablePageRows } from "../../observe/key-table.ts";
 import { inSlices } from "../process/slices.ts";
-import { keyCommands, mergePages, rowArguments } from "./key-commands.ts";
+import { keyCommands, mergePages, rowArguments, byService } from "./key-commands.ts";
 import { validateWord } from "../../observe/format/word-match.ts";
 import {
   type AnyRow,
-  type Check,
   type CheckedArgs,
   type Checks,
   findRow,
@@ -26,11 +24,14 @@ import {
   validate,
   naturalNumber,
   type NodeWriter,
+  type Check,
 } from "./command-row.ts";
 import { commandTable, inspectArguments } from "./command-table.ts";
 import type { ListTable, OfParts, StateFound } from "./dashboard-data.ts";
 import type { Dashboard } from "./dashboard.ts";
 import { type AskedParts, mergeFindings, mergeOverviews, tableGaps } from "./merge-dashboards.ts";
+import { hasService } from "../../observe/state/typed-paths.ts";
+import { unlessThrown } from "../../base/error.ts";
 
 /**
  * An answer that is JSON already. The thread that reads earlier states from the log (past-thread.ts) serializes its
@@ -61,10 +62,7 @@ export const figuresTimeoutMs = 3_000;
 
 /** Throws MK_HTTP_BAD_REQUEST with its own advice for a bad word, because a person has typed it. */
 const searchWord: Check<string> = {
-  accepts(value): value is string {
-    validateWord(value, "MK_HTTP_BAD_REQUEST");
-    return true;
-  },
+  accepts: (value): value is string => validateWord(value, "MK_HTTP_BAD_REQUEST") === value,
 };
 
 /** A page of large sleeping keys ends after this time. */
@@ -83,32 +81,18 @@ const listRows = keyCommands["list rows"];
 type ListRowsQuery = Parameters<typeof listRows.answer>[1];
 
 /** The group is a JSON array of its first values. It comes from the page's address, so it may be any text. Errors: MK_USAGE. */
-function rowQueryOf({
-  group = "[]",
-  ...query
-}: {
-  readonly list: string;
-  readonly group?: string | undefined;
-}): ListRowsQuery {
-  let values: ListRowsQuery["group"];
-  try {
-    values = JSON.parse(group) as ListRowsQuery["group"];
-  } catch {
-    throw invalidRequest(reloadPage);
-  }
+function rowQueryOf({ group = "[]", ...query }: { list: string; group?: string | undefined }): ListRowsQuery {
+  const values = unlessThrown(SyntaxError, () => JSON.parse(group) as ListRowsQuery["group"]);
+  if (values === undefined) throw invalidRequest(reloadPage);
   const request = { ...query, group: values, limit: tablePageRows };
-  validate(listRows, request, reloadPage);
+  validateForPage(listRows, request);
   return request;
-}
-
-function exists({ state, keys }: KernelView, name: string): boolean {
-  return state.services.has(name) || keys.has(name);
 }
 
 /** Of the services that a typed name may mean, the one that exists, or else the likeliest. */
 function storedNameOf(kernel: KernelView, typed: string): string {
   const names = storedNamesOf(typed, kernel.keys.kinds);
-  return names.find((name) => exists(kernel, name)) ?? names[0] ?? typed;
+  return names.find((name) => hasService(kernel, name)) ?? names[0] ?? typed;
 }
 
 const deadList: AnyRow<NodeReader> = commandTable["dead ls"];
@@ -124,7 +108,7 @@ const dashboardTable = {
 
   find: reads({
     arguments: { word: searchWord },
-    answer: (node, { word }) => node.finder.find(word),
+    answer: (node, { word }) => node.find(word),
     merge: (answers, _, asked) => mergeFindings(answers, asked),
     isBroadcast: true,
     // This is longer than a part searches, and shorter than clients wait.
@@ -142,9 +126,11 @@ const dashboardTable = {
     arguments: { kind: text, owner: optional(text), search: optional(text), after: optional(text) },
     answer: ({ reader }, query): Promise<OfParts<KeyTable>> => keyTable(reader.kernel, query, inSlices, readKeys),
     merge(answers, _, asked) {
-      const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
-      const { entries, more } = mergePages(pages, tablePageRows, (a, b) => compareTexts(a.service, b.service));
-      return { ...answers[0]!.answer, rows: entries, more, gaps: tableGaps(asked) };
+      return {
+        ...answers[0]!.answer,
+        ...mergePages(answers, "rows", tablePageRows, byService),
+        gaps: tableGaps(asked),
+      };
     },
     isBroadcast: true,
   }),
@@ -185,7 +171,7 @@ const dashboardTable = {
       const { kernel } = node.reader;
       const name = storedNameOf(kernel, text);
       // As a text, `orders/7` would also find `orders/77`.
-      const isKey = text.includes("/") ? kernel.keys.kinds.keyOf(name) !== undefined : exists(kernel, name);
+      const isKey = text.includes("/") ? kernel.keys.kinds.keyOf(name) !== undefined : hasService(kernel, name);
       return node.askPast({ command: "turns", text, ...(isKey && { name }), upTo: Math.min(upTo, kernel.durable) });
     },
   }),
@@ -209,7 +195,7 @@ const dashboardTable = {
     arguments: { path: text },
     answer({ reader: { kernel } }, { path }): { part?: number; isFound?: true } {
       const { index = 0, count = 1 } = kernel.options.part ?? {};
-      if (serviceTextsIn(path).some((each) => exists(kernel, storedNameOf(kernel, each))))
+      if (serviceTextsIn(path).some((each) => hasService(kernel, storedNameOf(kernel, each))))
         return { part: index, isFound: true };
       // A key that has ended, or whose first message has failed, may have turns and dead letters.
       const [kind = "", owner = ""] = typedSegments(formatName(path));
@@ -272,7 +258,7 @@ export function findDashboardRow(request: unknown): DashboardRow | undefined {
 }
 
 /** Errors: MK_USAGE, MK_HTTP_BAD_REQUEST. */
-export function validateForPage(row: DashboardRow, request: unknown): void {
+export function validateForPage(row: Parameters<typeof validate>[0], request: unknown): void {
   validate(row, request, reloadPage);
 }
 

@@ -3,23 +3,26 @@
  * are read from the log by a thread (past.ts), so that no question delays turns for more than some milliseconds.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { wallMs } from "../../base/timers-node.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
+import { setTimeout, wallMs } from "../../base/timers-node.ts";
 import { spacesOf } from "../../turn/sorted/all-key-names.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
-import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
-import { peerReport } from "../../observe/state/peers.ts";
+import { isInTrouble, isOwnPart, peerReport } from "../../observe/state/peers.ts";
 import { isOfProgram } from "../../observe/state/timers.ts";
 import { attentionOf, peerNames, type Watched } from "./attention.ts";
 import type { NodeReader, ReadLimits } from "./command-row.ts";
 import { answerPage, JsonText } from "./dashboard-commands.ts";
 import type { Overview, PeersFound } from "./dashboard-data.ts";
-import { Finder } from "./find.ts";
+import { maxNodes, type NodeFindings } from "./find-client.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
 import { UnawaitedCalls } from "./unawaited-calls.ts";
 import { countLetters } from "../../turn/sorted/letter-entries.ts";
+import { type Findings, Hits } from "../../observe/state/hits.ts";
+import { findWaiting } from "./find-waiting.ts";
+import { matchingWord } from "../../observe/format/word-match.ts";
+import { takeFirst } from "../../base/first-items.ts";
+import type { StoredQuestion } from "./find-stored.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
@@ -31,6 +34,11 @@ export interface DashboardOptions extends Watched {
 }
 
 const peersAtOnce = 50;
+const order = ["refused", "unreachable", "away", "connected", "resting"];
+const waitingTimeoutMs = 4_000;
+/** This is shorter than the clients' timeout. */
+const storedTimeoutMs = 12_000;
+const maxSearches = 4;
 /** Only listings read with these limits; `inspect` goes through `control`. */
 const pageLimits: ReadLimits = { maxMeasured: 0, maxSleepers: 0, maxEntries: 50, yieldsToTurns: true };
 /** An overview is cached this long, because several people may have the page open. */
@@ -41,7 +49,7 @@ export class Dashboard {
   readonly reader: NodeReader;
   readonly options: DashboardOptions;
   readonly #past: Past | undefined;
-  readonly finder: Finder;
+  #searchCount = 0;
   #overview: Promise<Overview> | undefined;
   #overviewAtMs = 0;
 
@@ -49,7 +57,6 @@ export class Dashboard {
     this.options = options;
     this.reader = { kernel: options.kernel, limits: pageLimits, process: {} };
     this.#past = options.directory === undefined ? undefined : new Past(options.directory);
-    this.finder = new Finder(options, async (question) => (await this.askPast(question)).text);
   }
 
   /** Returns the answer as JSON. Errors: MK_USAGE, and those of the commands. */
@@ -57,8 +64,57 @@ export class Dashboard {
     return answerPage(this, request);
   }
 
-  findPeers(text: string, skip: number): Promise<PeersFound> {
-    return findPeers(this.options.kernel, text, skip);
+  /** Peers in trouble come first, and then those with the longest outboxes. */
+  async findPeers(text: string, skip: number): Promise<PeersFound> {
+    const { kernel } = this.options;
+    const found: { readonly name: string; readonly trouble: number; readonly waiting: number }[] = [];
+    const needle = text.toLowerCase();
+    await inSlices(peerNames(kernel), (name) => {
+      if (!name.toLowerCase().includes(needle)) return;
+      const { state } = kernel.peers.reachOf(name);
+      if (isOwnPart(kernel, name) && !isInTrouble(state)) return;
+      found.push({ name, trouble: order.indexOf(state), waiting: kernel.channels.get(name)?.outbox.length ?? 0 });
+    });
+    found.sort((a, b) => a.trouble - b.trouble || b.waiting - a.waiting || (a.name < b.name ? -1 : 1));
+    const peers = found.slice(skip, skip + peersAtOnce).map(({ name }) => peerReport(kernel, name, true));
+    const ownParts = peers.map(({ name }) => name).filter((name) => isOwnPart(kernel, name));
+    return { peers, count: found.length, skip, ownParts };
+  }
+
+  /** Searches what waits (find-waiting.ts) and what is stored (find-stored.ts), within a time limit. Errors: MK_HELD_BACK. */
+  async find(word: string): Promise<NodeFindings> {
+    if (this.#searchCount >= maxSearches)
+      throw new MaceKenError("MK_HELD_BACK", "too many searches run already", { remedy: "Try again in a moment." });
+    this.#searchCount++;
+    try {
+      const { kernel } = this.options;
+      const all = new Hits();
+      const searches = [this.#findStored(word), findWaiting(kernel, matchingWord(word), waitingTimeoutMs)];
+      for (const findings of await Promise.all(searches)) all.addAll(findings);
+      return { node: kernel.options.name, peers: takeFirst(peerNames(kernel), maxNodes), ...all };
+    } finally {
+      this.#searchCount--;
+    }
+  }
+
+  /** If the thread fails or is late, the hits in the waiting work are still returned. */
+  async #findStored(word: string): Promise<Findings> {
+    const { kernel } = this.options;
+    const outboxes: StoredQuestion["outboxes"][number][] = [];
+    await inSlices(kernel.channels.outboxes(), ({ peer, acknowledged, blocks }) => {
+      if (blocks.length > 0) outboxes.push({ peer, acknowledged, blocks, reach: kernel.peers.reachOf(peer).state });
+    });
+    const { promise: late, reject } = Promise.withResolvers<never>();
+    const remedy = "Try again: the node keeps its copy of the state for a minute.";
+    const tooLong = new MaceKenError("MK_HELD_BACK", `it takes longer than ${storedTimeoutMs / 1000} s`, { remedy });
+    using _ = setTimeout(reject, storedTimeoutMs, tooLong).unref();
+    try {
+      const asked = this.askPast({ command: "find", word, durable: kernel.durable, outboxes });
+      return JSON.parse((await Promise.race([asked, late])).text) as Findings;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return { hits: [], more: [], gaps: [`The state was not searched: ${error.message}. ${error.remedy}`] };
+    }
   }
 
   async stop(): Promise<void> {
@@ -130,22 +186,3 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
 }
 
 const maxServices = 100;
-
-const order = ["refused", "unreachable", "away", "connected", "resting"];
-
-/** Peers in trouble come first, and then those with the longest outboxes. */
-async function findPeers(kernel: KernelView, text: string, skip: number): Promise<PeersFound> {
-  const found: { readonly name: string; readonly trouble: number; readonly waiting: number }[] = [];
-  const needle = text.toLowerCase();
-  await inSlices(peerNames(kernel), (name) => {
-    if (!name.toLowerCase().includes(needle)) return;
-    const { state } = kernel.peers.reachOf(name);
-    if (isOwnPart(kernel, name) && !isInTrouble(state)) return;
-    const trouble = order.indexOf(state);
-    found.push({ name, trouble, waiting: kernel.channels.get(name)?.outbox.length ?? 0 });
-  });
-  found.sort((a, b) => a.trouble - b.trouble || b.waiting - a.waiting || (a.name < b.name ? -1 : 1));
-  const peers = found.slice(skip, skip + peersAtOnce).map(({ name }) => peerReport(kernel, name, true));
-  const ownParts = peers.map(({ name }) => name).filter((name) => isOwnPart(kernel, name));
-  return { peers, count: found.length, skip, ownParts };
-}

@@ -5,7 +5,7 @@
  * Anybody who can connect to the database can send and hear notifications, so these carry no content. The authority is the right to write to the table.
  */
 import { randomUUID } from "node:crypto";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { MaceKenError, messageOf, unlessThrown } from "../../base/error.ts";
 import { withSession } from "../../database/claim.ts";
 import { isOutage, unavailable } from "../../database/failures.ts";
 import { parseLogUrl } from "../../database/log-url.ts";
@@ -87,7 +87,9 @@ export class CommandInbox {
       const taken = await session.query(take, values, answerMs).catch(this.#failed);
       const row = taken?.rows[0];
       if (row === undefined) return;
-      const { text } = await answerRequest(requestIn(row["request"] as string), this.#handle);
+      // Text that is not JSON is treated like an unknown command.
+      const request: unknown = unlessThrown(SyntaxError, () => JSON.parse(row["request"] as string));
+      const { text } = await answerRequest(request, this.#handle);
       const store = "UPDATE maceken_commands SET answer = $2 WHERE id = $1";
       await session.query(store, [row["id"], text], answerMs).catch(this.#failed);
     }
@@ -107,15 +109,6 @@ export class CommandInbox {
       fields: { remedy },
     });
   };
-}
-
-/** Text that is not JSON is treated like an unknown command. */
-function requestIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 export type SentCommand = { readonly answer: unknown } | { readonly whyNotSent: string };
@@ -162,14 +155,10 @@ async function ensureTable(session: DatabaseSession, node: string): Promise<bool
 
 /** Removes the row. Returns undefined if the request was withdrawn before the node took it. */
 async function awaitAnswer(session: DatabaseSession, node: string, id: string): Promise<string | undefined> {
-  const remove = async (condition: string): Promise<Row | undefined> =>
-    (
-      await session.query(
-        `DELETE FROM maceken_commands WHERE id = $1 AND ${condition} RETURNING answer`,
-        [id],
-        answerMs,
-      )
-    ).rows[0];
+  const remove = async (condition: string): Promise<Row | undefined> => {
+    const statement = `DELETE FROM maceken_commands WHERE id = $1 AND ${condition} RETURNING answer`;
+    return (await session.query(statement, [id], answerMs)).rows[0];
+  };
   const { ports } = session;
   const sentMs = ports.nowMs();
   await session.query(notify, [node], answerMs);

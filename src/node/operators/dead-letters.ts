@@ -4,7 +4,7 @@
  * kernel decides what a letter contains and whether it can run again.
  */
 import { performance } from "node:perf_hooks";
-import { callsIn, callsOf, firstLine, MaceKenError } from "../../base/error.ts";
+import { callsIn, callsOf, firstLine, MaceKenError, unlessThrown } from "../../base/error.ts";
 import { isPathName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
@@ -13,17 +13,18 @@ import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, defaultBounds, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
 import { errorIdOf } from "../../turn/state/dead-letters.ts";
 import type { DeadLetter } from "../../turn/state/node-state.ts";
-import { readPayload, type Payload } from "../../turn/state/payload.ts";
+import { readPayload } from "../../turn/state/payload.ts";
 import { callsAbove } from "../../turn/state/suspended-call.ts";
-import type { NodeWriter } from "./command-row.ts";
+import { type CheckedArgs, flag, listOf, naturalNumber, type NodeWriter, optional, text } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { chooseByOwner } from "./effect-commands.ts";
 import { canRetry, isHeldLetter, jobOf, summarizeLetter } from "../../turn/work/letter-view.ts";
-import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
+import { WorkMatcher } from "../../observe/state/work-filter.ts";
 import { delay } from "../../base/timers-node.ts";
 import { stubCounts } from "../../turn/sorted/letter-entries.ts";
 import { mismatchOf, readLetter } from "../../turn/state/letter-inputs.ts";
+import { filterBy } from "./listing.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -64,20 +65,22 @@ export interface DeadLetterReport {
  * Which letters to retry or drop: those in `ids`, all, or all of a peer or an owner. `upTo` leaves out letters that were added
  * after the first of several requests.
  */
-export interface LetterChoice {
-  readonly ids?: readonly number[] | undefined;
-  readonly all?: true | undefined;
-  readonly peer?: string | undefined;
+export const letterArguments = {
+  ids: optional(listOf(naturalNumber)),
+  all: flag,
+  peer: optional(text),
   /** As an operator types it: `orgs/acme`. */
-  readonly owner?: string | undefined;
-  readonly upTo?: number | undefined;
+  owner: optional(text),
+  upTo: optional(naturalNumber),
   /** Leaves out the letters that earlier requests have handled. A call that is refused again gets its old number. */
-  readonly after?: number | undefined;
+  after: optional(naturalNumber),
   /** Narrows the choice. */
-  readonly filter?: WorkFilter | undefined;
+  filter: filterBy("service", "method", "code"),
   /** An ID in `ids` whose letter is gone is no error. One that the node has never given out is a mistake, and stays one. */
-  readonly skipsMissing?: true | undefined;
-}
+  skipsMissing: flag,
+};
+
+export type LetterChoice = CheckedArgs<typeof letterArguments>;
 
 export interface DeadAnswer {
   readonly done: number;
@@ -235,22 +238,21 @@ export function noSuchLetter(id: number | string): MaceKenError {
 
 function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
   const { undelivered, isFinal } = summarizeLetter(letter);
+  const refusal = (why: string, remedy: string): MaceKenError =>
+    new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: ${why}`, { remedy });
   if (undelivered !== undefined)
-    return new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: its peer may have handled it already`, {
-      remedy:
-        "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
-    });
+    return refusal(
+      "its peer may have handled it already",
+      "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
+    );
   if (isFinal === true)
-    return new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: its caller relies on it never running`, {
-      remedy:
-        "It is a step of a saga, or another final call. Let the caller start again; `dead drop` deletes the letter.",
-    });
-  return new MaceKenError(
-    "MK_USAGE",
-    `dead letter ${id} cannot run again: this node has no handler for it, or no code in which it could go on, or the call was cancelled`,
-    {
-      remedy: "See `maceken dead ls DIR ID`; `dead drop` deletes it.",
-    },
+    return refusal(
+      "its caller relies on it never running",
+      "It is a step of a saga, or another final call. Let the caller start again; `dead drop` deletes the letter.",
+    );
+  return refusal(
+    "this node has no handler for it, or no code in which it could go on, or the call was cancelled",
+    "See `maceken dead ls DIR ID`; `dead drop` deletes it.",
   );
 }
 
@@ -269,10 +271,11 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
   };
   if (input.kind === "undelivered") {
     const { kind, node, payload } = input;
+    const { service, method, text: described } = describePayload(payload);
     const message = { kind, node, ...fieldsOfPayload(payload) };
     return {
       ...report,
-      what: undeliveredWhat(node, payload),
+      what: service === undefined ? `to ${node}: ${described}` : `${node}/${service}.${method}`,
       ...argumentsOf(message.args),
       error: `${firstLine(error)}: not known to have reached ${node}`,
       input: inputView(message, whole),
@@ -313,23 +316,12 @@ function inputView({ promise, ...input }: { readonly kind: string; readonly prom
   return { ...view, fields };
 }
 
-function undeliveredWhat(node: string, payload: Uint8Array): string {
-  const { service, method, text } = describePayload(payload);
-  return service === undefined ? `to ${node}: ${text}` : `${node}/${service}.${method}`;
-}
-
 /** The fields of the decoded message, or its bytes if it cannot be read. */
-function fieldsOfPayload(payload: Uint8Array): {
-  readonly args?: readonly unknown[];
-  readonly [field: string]: unknown;
-} {
-  let message: Payload;
-  try {
-    message = readPayload(payload);
-  } catch {
-    return { payload };
-  }
-  switch (message.kind) {
+function fieldsOfPayload(payload: Uint8Array): Readonly<Record<string, unknown> & { args?: readonly unknown[] }> {
+  const message = unlessThrown(Error, () => readPayload(payload));
+  switch (message?.kind) {
+    case undefined:
+      return { payload };
     case "request":
       return { service: message.service, method: message.method, args: message.args };
     case "outcome":

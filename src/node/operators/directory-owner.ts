@@ -4,7 +4,7 @@
  */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { manifestName } from "../../log/disk/manifest.ts";
 
 /** Returns the owner's user ID if this process can neither be nor become that user; undefined if it can. */
@@ -42,20 +42,12 @@ export function writeAsOwner(directory: string): AsOwner {
   process.setegid!(gid);
   process.seteuid!(uid);
   return {
-    directory: isReachable(directory) ? directory : ".",
+    // `existsSync` would test with the real user ID, and not with the effective one.
+    directory: unlessThrown(Error, () => statSync(directory)) ? directory : ".",
     end() {
       process.seteuid!(user);
       process.setegid!(group!);
       process.chdir(before);
     },
   };
-}
-
-function isReachable(path: string): boolean {
-  try {
-    statSync(path);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -9,29 +9,39 @@ import { type EffectReport, effectReport, effectsByStep, type FoundEffect } from
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
 import { hasPendingEffect } from "../../turn/sorted/effect-entries.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
-import { storedKinds } from "../../keys/view/key-view.ts";
-import type { NodeReader, NodeWriter } from "./command-row.ts";
+import { storedKinds, type ChosenServices, type UnreadEffect } from "../../keys/view/key-view.ts";
+import {
+  type CheckedArgs,
+  type NodeReader,
+  type NodeWriter,
+  flag,
+  listOf,
+  naturalNumber,
+  optional,
+  text,
+} from "./command-row.ts";
 import { inBatches } from "../process/slices.ts";
 import { anyEffectName } from "../../executor/operator-turns.ts";
 import { canRetry, isHeldLetter } from "../../turn/work/letter-view.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { ChosenServices, UnreadEffect } from "../../keys/view/key-view.ts";
 import { isKindName, pathMatcher, pathRemedy, trySelectKeys } from "../../observe/state/typed-paths.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { OperatorPause } from "../../observe/format/pauses.ts";
 
-export interface EffectChoice {
-  readonly ids: readonly number[];
+export const effectArguments = {
+  ids: listOf(naturalNumber),
   /** The IDs come from a listing, so effects that have ended since, or cannot run again, are skipped and not refused. */
-  readonly all?: true | undefined;
-}
+  all: flag,
+};
+export type EffectChoice = CheckedArgs<typeof effectArguments>;
 
-export interface PauseChoice {
-  readonly names: readonly string[];
+export const pauseArguments = {
+  names: listOf(text),
   /** As an operator types it. Then only the effects of this owner are meant, and no names stand for all of them. */
-  readonly owner?: string | undefined;
-}
+  owner: optional(text),
+};
+export type PauseChoice = CheckedArgs<typeof pauseArguments>;
 
 export interface PauseAnswer {
   /** The names of the effects that this request has paused or resumed. An empty name stands for all effects of the owner. */
@@ -48,17 +58,17 @@ export interface EffectAnswer {
   readonly cannotRun: number;
 }
 
-interface ListedChoice {
-  readonly after?: number | undefined;
-  readonly owner?: string | undefined;
-  readonly ids?: readonly number[] | undefined;
-  readonly effect?: string | undefined;
-}
+export const effectListArguments = {
+  after: optional(naturalNumber),
+  owner: optional(text),
+  ids: optional(listOf(naturalNumber)),
+  effect: optional(text),
+};
 
 /** The effects in the heap, and as many of those that sleep as the page behind `after` may need. */
 export function* listedEffects(
   { kernel, limits }: NodeReader,
-  { after = 0, owner, ids, effect: name }: ListedChoice,
+  { after = 0, owner, ids, effect: name }: CheckedArgs<typeof effectListArguments>,
 ): Iterable<FoundEffect | UnreadEffect | undefined> {
   const chosen = owner === undefined ? undefined : chooseByOwner(kernel, owner);
   yield* kernel.keys.effects.page(after, limits.maxEntries + 1, chosen, ids, name);
@@ -178,7 +188,7 @@ export function chooseByOwner(kernel: KernelView, typed: string): ChosenServices
   if (owners.length > 0) return { owners, has: (name) => owners.includes(topOfName(name)) };
   // `orgs/` is what remains of `orgs/$ORG` without the variable, and must not mean all owners.
   const lacksOwner = /^[^/]+\/$/.test(typed) && kinds.find(typed.slice(0, -1))?.owner === undefined;
-  if (lacksOwner || trySelectKeys(kinds, typed) instanceof MaceKenError) throw noOwner(kinds, typed);
+  if (lacksOwner || trySelectKeys(kinds, typed) === undefined) throw noOwner(kinds, typed);
   return { has: pathMatcher(kinds, typed) };
 }
 

@@ -1,10 +1,6 @@
-/**
- * Asks nodes to search for a word, each at its own dashboard: for `maceken find`, and for the dashboard's page, so it runs in a browser
- * too. Addresses and tokens come from the operator. A node's answer only adds names of peers, and is not trusted.
- */
-import { tokenProblem } from "../http/admin-token.ts";
 import { isName } from "../../base/address.ts";
 import type { Findings, Hit, HitKind } from "../../observe/state/hits.ts";
+import { unlessThrown } from "../../base/error.ts";
 
 /** What a node answers at POST /find. */
 export interface NodeFindings extends Findings {
@@ -63,10 +59,6 @@ export function dashboardAddress(text: string): string | undefined {
   return username === "" && password === "" ? origin + pathname.replace(/\/+$/, "") : undefined;
 }
 
-export function isToken(text: string): boolean {
-  return tokenProblem(text) === undefined;
-}
-
 /** Why a node was not searched. */
 export class NotSearched extends Error {
   readonly status: SearchFailure;
@@ -79,7 +71,7 @@ export class NotSearched extends Error {
   }
 }
 
-export interface DashboardReply {
+interface DashboardReply {
   readonly status: number;
   /** Empty if the body is no JSON object. */
   readonly json: Readonly<Record<string, unknown>>;
@@ -98,24 +90,25 @@ export class DashboardLine {
     this.signal = AbortSignal.timeout(timeoutMs);
   }
 
-  /** Errors: NotSearched. */
-  async ask(route: string, question: object): Promise<DashboardReply> {
+  /** `tokenName` is for the remedy if the token is refused. Errors: NotSearched. */
+  async ask(route: string, question: object, tokenName = "MACEKEN_ADMIN_TOKEN"): Promise<object> {
     const { node, token } = this.dashboard;
     const path = `${route}?node=${node}`;
     // Forwarded ports are easily mixed up. A node that is not meant says so, before it has seen the token.
-    const reply = await this.#send(path, question);
+    let reply = await this.#send(path, question);
     const isLocked = reply.status === 401 || reply.status === 403;
-    return isLocked && token !== undefined ? this.#send(path, question, true) : reply;
+    if (isLocked && token !== undefined) reply = await this.#send(path, question, token);
+    if (reply.status !== 200) throw this.#refusal(reply, tokenName);
+    return reply.json;
   }
 
-  async #send(path: string, question: object, withToken = false): Promise<DashboardReply> {
+  async #send(path: string, question: object, bearer?: string): Promise<DashboardReply> {
     const { address, token } = this.dashboard;
-    const authorization = withToken && token !== undefined ? { authorization: `Bearer ${token}` } : {};
     try {
       const response = await fetch(address + path, {
         method: "POST",
         body: JSON.stringify(question),
-        headers: { "content-type": "application/json", ...authorization },
+        headers: { "content-type": "application/json", ...(bearer && { authorization: `Bearer ${bearer}` }) },
         // The token stays at the address that the operator gave.
         redirect: "manual",
         signal: this.signal,
@@ -126,17 +119,16 @@ export class DashboardLine {
       if (error instanceof NotSearched) throw error;
       const { code, message } = ((error as Error).cause ?? {}) as { code?: string; message?: string };
       const why = code ?? message;
-      throw this.signal.aborted
-        ? new NotSearched(
-            "unreachable",
+      const [problem, remedy] = this.signal.aborted
+        ? [
             `no answer within ${this.#timeoutMs / 1000} s`,
             "Check its machine and the network, and whether a handler keeps it busy.",
-          )
-        : new NotSearched(
-            "unreachable",
+          ]
+        : [
             `no connection${why === undefined ? "" : ` (${why})`}`,
             "Start the node if it does not run, or check the address: it is that of --admin.",
-          );
+          ];
+      throw new NotSearched("unreachable", problem, remedy);
     }
   }
 
@@ -157,7 +149,7 @@ export class DashboardLine {
   }
 
   /** What an answer other than 200 means. */
-  refusal({ status, json: { code, message, remedy } }: DashboardReply, tokenName = "MACEKEN_ADMIN_TOKEN"): NotSearched {
+  #refusal({ status, json: { code, message, remedy } }: DashboardReply, tokenName: string): NotSearched {
     const isOfNode = typeof code === "string" && typeof message === "string" && typeof remedy === "string";
     const isLocked = isOfNode ? message === "the dashboard needs its token" : status === 401 || status === 403;
     if (isLocked)
@@ -166,7 +158,8 @@ export class DashboardLine {
         this.dashboard.token === undefined ? "it needs its token" : "it refuses the token",
         `Give the token that this node has as ${tokenName}.`,
       );
-    if (status === 421) return otherNode();
+    if (status === 421)
+      return new NotSearched("other node", "another node has this address, and was not given the token", checkAddress);
     if (isOfNode && status === 404)
       return new NotSearched(
         "older version",
@@ -193,28 +186,18 @@ export function notFromNode(): NotSearched {
   return new NotSearched("failed", "the answer is not that of a node", checkAddress);
 }
 
-function otherNode(): NotSearched {
-  return new NotSearched("other node", "another node has this address, and was not given the token", checkAddress);
-}
-
 /** The server at the address may echo the token, which must not be shown. */
 function objectIn(text: string, token: string | undefined): DashboardReply["json"] {
-  try {
-    const hidden = (_: string, value: unknown): unknown =>
-      typeof value === "string" && token !== undefined ? value.replaceAll(token, "(token)") : value;
-    return Object(JSON.parse(text, hidden)) as DashboardReply["json"];
-  } catch {
-    return {};
-  }
+  const hidden = (_: string, value: unknown): unknown =>
+    typeof value === "string" && token !== undefined ? value.replaceAll(token, "(token)") : value;
+  return Object(unlessThrown(Error, () => JSON.parse(text, hidden))) as DashboardReply["json"];
 }
 
 /** Asks one node, and always has a result. */
 export async function findAt(line: DashboardLine, word: string): Promise<NodeResult> {
   const { node, address } = line.dashboard;
   try {
-    const reply = await line.ask("/find", { word });
-    if (reply.status !== 200) throw line.refusal(reply);
-    const findings = reply.json;
+    const findings = await line.ask("/find", { word });
     if (!isFindings(findings)) throw notFromNode();
     const { peers, more, gaps, sleepers } = findings;
     const hits = Object.keys(hitTitles).flatMap((kind) => findings.hits.filter((hit) => hit.kind === kind));

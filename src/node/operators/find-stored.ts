@@ -3,7 +3,7 @@
  * Takes long, and so runs in the thread beside the node (past-thread.ts).
  */
 import { performance } from "node:perf_hooks";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
@@ -123,31 +123,18 @@ export function findStored(
     const isSearched = (stored: StoredBlock): boolean => {
       if (hits.isFull("message")) return true;
       if (performance.now() > endMs) return false;
-      try {
-        searchBlock(
-          new LoadedBlock(stored, readBlock(disk, directory, manifest.salt, stored.block)),
-          outbox,
-          matches,
-          hits,
-        );
-        return true;
-      } catch (error) {
-        // Its messages may just have been delivered.
-        if (error instanceof MaceKenError) return false;
-        throw error;
-      }
+      const load = (): LoadedBlock => new LoadedBlock(stored, readBlock(disk, directory, manifest.salt, stored.block));
+      // A block cannot be read if its messages have just been delivered.
+      const block = unlessThrown(MaceKenError, load);
+      if (block !== undefined) searchBlock(block, outbox, matches, hits);
+      return block !== undefined;
     };
     const missed = outbox.blocks.filter((stored) => !isSearched(stored));
     const count = missed.reduce((sum, { first, last }) => sum + last - first + 1, 0);
     if (count > 0) hits.gaps.push(`${count} messages for ${outbox.peer} wait on the disk, and were not searched.`);
   }
-  if (!withTurns) return hits;
-  findInTurns(
-    (first) => describeTurns(disk, directory, manifest, first, { upTo: durable }).turns,
-    durable,
-    matches,
-    hits,
-  );
+  const turnsFrom = (first: number) => describeTurns(disk, directory, manifest, first, { upTo: durable }).turns;
+  if (withTurns) findInTurns(turnsFrom, durable, matches, hits);
   return hits;
 }
 

@@ -33,10 +33,7 @@ import type { KeyContent } from "../../keys/view/key-view.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
 import { effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
-
-export interface Searched {
-  readonly kernel: KernelView;
-}
+import { unlessThrown } from "../../base/error.ts";
 
 /** Something that waits. It may have ended when its values have been looked at: then there is no hit. */
 interface Candidate {
@@ -51,17 +48,17 @@ type Candidates = Iterable<Candidate | undefined>;
 const maxValues = 10_000;
 
 /** Ends after `timeoutMs`. The lists are searched side by side, so that a long one does not take the time of the others. */
-export async function findWaiting(node: Searched, matches: Matches, timeoutMs: number): Promise<Hits> {
+export async function findWaiting(kernel: KernelView, matches: Matches, timeoutMs: number): Promise<Hits> {
   const hits = new Hits();
   const lists: readonly (readonly [HitKind, name: string, Candidates])[] = [
-    ["call", "suspended calls", calls(node.kernel.state)],
-    ["reply", "calls that wait for a reply", replies(node.kernel.state)],
-    ["deferred", "deferred messages", deferred(node)],
-    ["timer", "timers", timers(node.kernel.state)],
-    ["effect", "effects", effects(node)],
-    ["message", "messages to the node itself", localMessages(node)],
-    ["message", "messages in outboxes", outboxes(node)],
-    ["dead", "dead letters", letters(node)],
+    ["call", "suspended calls", calls(kernel.state)],
+    ["reply", "calls that wait for a reply", replies(kernel.state)],
+    ["deferred", "deferred messages", deferred(kernel)],
+    ["timer", "timers", timers(kernel.state)],
+    ["effect", "effects", effects(kernel)],
+    ["message", "messages to the node itself", localMessages(kernel)],
+    ["message", "messages in outboxes", outboxes(kernel)],
+    ["dead", "dead letters", letters(kernel)],
   ];
   const open = new Map(lists.map(([kind, name, all]) => [name, searching(all, kind, matches, hits)]));
   function* steps(): Iterable<void> {
@@ -180,7 +177,7 @@ function* replies(state: NodeState): Candidates {
   }
 }
 
-function* deferred({ kernel }: Searched): Candidates {
+function* deferred(kernel: KernelView): Candidates {
   const { state } = kernel;
   for (const [id, request] of state.deferred)
     yield {
@@ -210,7 +207,7 @@ function valuesOfEffect({ name, service, givenKey, args }: EffectState): unknown
 }
 
 /** Effects that have failed are found as dead letters. */
-function* effects({ kernel }: Searched): Candidates {
+function* effects(kernel: KernelView): Candidates {
   for (const [key, effect] of kernel.state.effects)
     yield {
       values: valuesOfEffect(effect),
@@ -218,7 +215,7 @@ function* effects({ kernel }: Searched): Candidates {
     };
 }
 
-function* localMessages({ kernel: { state } }: Searched): Candidates {
+function* localMessages({ state }: KernelView): Candidates {
   const hit = (what: string): Hit => ({ kind: "message", what, about: ["waits for its turn"] });
   for (const message of state.local.values())
     yield "request" in message
@@ -230,7 +227,7 @@ function* localMessages({ kernel: { state } }: Searched): Candidates {
 }
 
 /** Searches only the messages that are in memory. */
-function* outboxes({ kernel }: Searched): Candidates {
+function* outboxes(kernel: KernelView): Candidates {
   for (const outbox of kernel.channels.outboxes()) {
     const { peer, sent: last } = outbox;
     const first = (): number => outbox.sent - outbox.memoryLength + 1;
@@ -251,7 +248,7 @@ export function messageHit(peer: string, payload: Uint8Array, reach: string): Hi
   return { kind: "message", what: describePayload(payload).text, about: [`in the outbox for ${peer} (${reach})`] };
 }
 
-function* letters({ kernel }: Searched): Candidates {
+function* letters(kernel: KernelView): Candidates {
   const { dead } = kernel.state;
   for (const [id, stored] of dead) {
     const { letter } = kernel.keys.readLetter(stored);
@@ -282,9 +279,5 @@ function valuesOfInput(input: unknown): unknown[] {
 }
 
 export function valuesOfPayload(payload: Uint8Array): unknown[] {
-  try {
-    return valuesOfInput(readPayload(payload));
-  } catch {
-    return [];
-  }
+  return unlessThrown(Error, () => valuesOfInput(readPayload(payload))) ?? [];
 }

@@ -103,11 +103,8 @@ export class CallFollower {
     if (to === undefined || depth > maxWaitDepth || count === maxEqualWaits) return undefined;
     this.#waitCounts.set(target, count + 1);
     const at = new Date(sentAt).toISOString();
-    const found = await this.#readCallee(
-      step ?? { type: "call", node, key, at, turn: 0, id: call!, name, to },
-      undefined,
-      true,
-    );
+    const entry = step ?? { type: "call", node, key, at, turn: 0, id: call!, name, to };
+    const found = await this.#readCallee(entry, undefined, true);
     return found && (await this.follow(found, to, Math.max(depth, maxDepth) + 1));
   }
 
@@ -187,9 +184,9 @@ export function causeOfWait({ to, error, callee }: FollowedWait): CauseOfWait {
 /** Asks another node at POST /history. Errors: NotSearched. */
 export async function readCallAt(dashboard: NodeDashboard, query: CallQuery): Promise<CalleeHistory> {
   const line = new DashboardLine(dashboard, defaultFindMs);
-  const reply = await line.ask("/history", query);
-  if (reply.status !== 200) throw line.refusal(reply, "MACEKEN_SUPPORT_TOKEN or MACEKEN_ADMIN_TOKEN");
-  const history = withoutLaterEntries(reply.json);
+  const history = withoutLaterEntries(
+    await line.ask("/history", query, "MACEKEN_SUPPORT_TOKEN or MACEKEN_ADMIN_TOKEN"),
+  );
   if (!isCalleeHistory(history)) throw notFromNode();
   return history;
 }

@@ -7,7 +7,18 @@ import { merged } from "../../observe/state/merged.ts";
 import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
 import { isKindName, pathProblem } from "../../observe/state/typed-paths.ts";
 import type { Sortable } from "../../service/list.ts";
-import { answersIn, type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
+import {
+  answersIn,
+  listOf,
+  naturalNumber,
+  optional,
+  reads,
+  text,
+  writes,
+  type PartAnswer,
+  flag,
+  type Check,
+} from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
 import { defaultHistoryTurns, readHistory } from "../../observe/state/history.ts";
 
@@ -15,9 +26,7 @@ import { defaultHistoryTurns, readHistory } from "../../observe/state/history.ts
 const maxPageEntries = 500;
 const maxHistoryTurns = 1_000;
 
-const pageLimit: Check<number> = {
-  accepts: (value): value is number => naturalNumber.accepts(value) && value >= 1,
-};
+const pageLimit: Check<number> = { accepts: (value): value is number => naturalNumber.accepts(value) && value >= 1 };
 
 const sortable: Check<Sortable> = {
   accepts: (value): value is Sortable => value === null || ["boolean", "number", "string"].includes(typeof value),
@@ -25,21 +34,10 @@ const sortable: Check<Sortable> = {
 
 const soughtCall: Check<SoughtCall> = {
   accepts(value): value is SoughtCall {
-    const {
-      node,
-      key,
-      name,
-      args = "",
-      id,
-      sentAt,
-      answeredAt = 0,
-      failedAt = 0,
-      afterTurn = 0,
-    } = Object(value) as SoughtCall;
-    return (
-      [node, key, name, args].every(text.accepts) &&
-      [id, sentAt, answeredAt, failedAt, afterTurn].every(naturalNumber.accepts)
-    );
+    const { node, key, name, args = "", ...call } = Object(value) as SoughtCall;
+    const { id, sentAt, answeredAt = 0, failedAt = 0, afterTurn = 0 } = call;
+    const numbers = [id, sentAt, answeredAt, failedAt, afterTurn];
+    return [node, key, name, args].every(text.accepts) && numbers.every(naturalNumber.accepts);
   },
 };
 
@@ -47,7 +45,7 @@ export const rowArguments = {
   list: text,
   owner: optional(text),
   search: optional(text),
-  reverse: optional(exactly(true)),
+  reverse: flag,
   after: optional(text),
 };
 
@@ -55,16 +53,12 @@ export const keyCommands = {
   "keys ls": reads({
     arguments: { path: optional(text), after: optional(text), limit: pageLimit },
     answer: ({ kernel, process }, args) => keyPage(kernel, process === undefined ? args : bounded(args), inSlices),
-    merge(answers, { limit }) {
-      const pages = answers.map(({ part, answer: { keys, more } }) => ({ part, entries: keys, more }));
-      const { entries, more } = mergePages(pages, limit, (a, b) => compareTexts(a.service, b.service));
-      return { keys: entries, more };
-    },
+    merge: (answers, { limit }) => mergePages(answers, "keys", limit, byService),
   }),
 
   // Commands ask this when a path has matched nothing.
   "path check": reads({
-    arguments: { path: text, needsOwner: optional(exactly(true)) },
+    arguments: { path: text, needsOwner: flag },
     async answer({ kernel }, { path, needsOwner }): Promise<{ readonly problem?: string | undefined }> {
       if (needsOwner && isKindName(kernel, path))
         return { problem: `${JSON.stringify(path)} is a kind, but this action needs an owner, such as orgs/acme.` };
@@ -103,11 +97,10 @@ export const keyCommands = {
     arguments: { ...rowArguments, group: optional(listOf(sortable)), limit: pageLimit },
     answer: ({ kernel, process }, args) => rowPage(kernel, process === undefined ? args : bounded(args), inSlices),
     merge(answers, { limit, reverse, search }) {
-      const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
-      const { entries, more } = mergePages(pages, limit, reverse ? (a, b) => compareRows(b, a) : compareRows);
+      const page = mergePages(answers, "rows", limit, reverse ? (a, b) => compareRows(b, a) : compareRows);
       const list = merged(answers.map(({ answer }) => answer.list));
       const hasText = answers.some(({ answer }) => answer.hasText);
-      return { list, rows: entries, more, hasText, ...(search !== undefined && { search }) };
+      return { list, ...page, hasText, ...(search !== undefined && { search }) };
     },
   }),
 
@@ -128,20 +121,19 @@ function bounded<T extends { readonly limit: number }>(args: T): T {
   return { ...args, limit: Math.min(args.limit, maxPageEntries) };
 }
 
-interface PartPage<T> {
-  readonly part: number;
-  readonly entries: readonly T[];
-  readonly more: boolean;
-}
+type PageIn<Field extends string, T> = Readonly<Record<Field, readonly T[]>> & { readonly more: boolean };
+
+export const byService = (a: { service: string }, b: { service: string }): number => compareTexts(a.service, b.service);
 
 /** The merged page ends where the first part runs out that has more entries, because its next entry is not known. */
-export function mergePages<T>(
-  pages: readonly PartPage<T>[],
+export function mergePages<Field extends string, Page extends PageIn<Field, object>>(
+  pages: readonly PartAnswer<Page>[],
+  field: Field,
   limit: number,
-  compare: (a: T, b: T) => number,
-): Omit<PartPage<T>, "part"> {
-  const all = pages.flatMap(({ part, entries }) => entries.map((entry) => ({ ...entry, part }))).sort(compare);
-  const ends = pages.flatMap(({ entries, more }) => (more ? entries.slice(-1) : []));
+  compare: (a: Page[Field][number], b: Page[Field][number]) => number,
+): Pick<Page, Field | "more"> {
+  const all = pages.flatMap(({ part, answer }) => answer[field].map((entry) => ({ ...entry, part }))).sort(compare);
+  const ends = pages.flatMap(({ answer }) => (answer.more ? answer[field].slice(-1) : []));
   const entries = all.filter((entry) => ends.every((end) => compare(entry, end) <= 0)).slice(0, limit);
-  return { entries, more: ends.length > 0 || entries.length < all.length };
+  return { [field]: entries, more: ends.length > 0 || entries.length < all.length } as never;
 }

@@ -11,13 +11,13 @@ import type { KeyContent, WorkSort } from "../../keys/view/key-view.ts";
 import {
   type CheckedArgs,
   type Check,
-  exactly,
   naturalNumber,
   optional,
   type PartAnswer,
   type NodeReader,
   type ReadRow,
   text,
+  flag,
 } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
@@ -46,20 +46,13 @@ export interface SleeperCursor {
 }
 
 /** The arguments of a listing that has `sleeping`. `awake` leaves the sleeping keys out. */
-export const sleeperArguments = { afterKey: optional(text), awake: optional(exactly(true)) };
-
-const filterChecks: Readonly<Record<string, Check<unknown>>> = {
-  service: text,
-  method: text,
-  code: text,
-  name: text,
-  olderThanMs: naturalNumber,
-};
+export const sleeperArguments = { afterKey: optional(text), awake: flag };
 
 /** A filter with these conditions. Any other condition is refused, because ignoring it would choose too much. */
 export function filterBy(...names: (keyof WorkFilter)[]): Check<WorkFilter | undefined> {
   const isValid = ([name, value]: [string, unknown]): boolean =>
-    value === undefined || (names.includes(name as never) && filterChecks[name]!.accepts(value));
+    value === undefined ||
+    (names.includes(name as never) && (name === "olderThanMs" ? naturalNumber : text).accepts(value));
   return optional({
     accepts: (value): value is WorkFilter =>
       typeof value === "object" && value !== null && Object.entries(value).every(isValid),

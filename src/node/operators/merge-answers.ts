@@ -2,8 +2,7 @@
 import { indexOfPart } from "../../base/part.ts";
 import type { Inspection } from "../../observe/state/inspect.ts";
 import { merged } from "../../observe/state/merged.ts";
-import { isInTrouble } from "../../observe/state/own-parts.ts";
-import type { PeerReport } from "../../observe/state/peers.ts";
+import { isInTrouble, type PeerReport } from "../../observe/state/peers.ts";
 import type { FirstOf, PendingReport } from "../../observe/state/pending.ts";
 import { type ContainerView, defaultBounds } from "../../observe/format/view.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";

@@ -120,9 +120,7 @@ function attentionOfParts(
   machines: readonly Machine[],
 ): Attention[] {
   const all = new Map<string, Attention>();
-  const add = (notice: Attention): void => {
-    all.set(notice.what, notice);
-  };
+  const add = (notice: Attention): unknown => all.set(notice.what, notice);
   for (const notice of troublesBetweenParts(own, shares, answers)) add(notice);
   for (const { pid, host, isLost } of machines)
     if (isLost)

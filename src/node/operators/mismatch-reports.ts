@@ -64,14 +64,8 @@ export async function mismatchReports(kernel: KernelView): Promise<MismatchRepor
   for (const { peer, outbox } of kernel.channels.all()) {
     const stall = kernel.peers.stallOf(peer);
     if (stall === undefined) continue;
-    add({
-      state: "stalled",
-      peer,
-      message: stall.message,
-      error: stall.error,
-      count: outbox.length,
-      since: stall.since,
-    });
+    const { message, error, since } = stall;
+    add({ state: "stalled", peer, message, error, count: outbox.length, since });
   }
   const frequent = [...tallies.values()].sort((a, b) => stops(b) - stops(a) || b.count - a.count).slice(0, maxReports);
   return frequent.map((tally) => ({

@@ -5,8 +5,7 @@ import { type KeyFigures, keyFigureRules, keyFigures } from "../../observe/state
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import type { SpareFigures } from "../../observe/state/metrics.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
-import { isOwnPart } from "../../observe/state/own-parts.ts";
-import { peerReports } from "../../observe/state/peers.ts";
+import { isOwnPart, peerReports } from "../../observe/state/peers.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane } from "../../turn/state/node-state.ts";
 import type { MissingThread } from "../watching/missing-threads.ts";

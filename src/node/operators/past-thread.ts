@@ -45,20 +45,16 @@ let cached: (DirectoryState & { readonly turn: number | undefined; readonly stal
 let lastReadMs = 0;
 
 installRuntime();
-parentPort!.on("message", ({ number, question }: { readonly number: number; readonly question: PastQuestion }) => {
-  const answer = whileRunning(
-    directory,
-    () => answerTo(question),
-    async () => true,
-  );
-  answer.then(
-    (value) => parentPort!.postMessage({ number, json: JSON.stringify(value) }),
-    (error: unknown) => {
-      if (!(error instanceof MaceKenError)) throw error;
-      const { code, message, remedy } = error;
-      parentPort!.postMessage({ number, error: { code, message, remedy } });
-    },
-  );
+parentPort!.on("message", async ({ number, question }: { number: number; question: PastQuestion }) => {
+  try {
+    const isRunning = async (): Promise<boolean> => true;
+    const answer = await whileRunning(directory, () => answerTo(question), isRunning);
+    parentPort!.postMessage({ number, json: JSON.stringify(answer) });
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    const { code, message, remedy } = error;
+    parentPort!.postMessage({ number, error: { code, message, remedy } });
+  }
 });
 
 function answerTo(question: PastQuestion): unknown {
@@ -79,17 +75,12 @@ function answerTo(question: PastQuestion): unknown {
     const state = stateAt(undefined);
     return findStored(directory, state, question, lastReadMs < quickMs.turns);
   }
-  const { kernel } = stateAt(question.turn);
+  const { view } = stateAt(question.turn).kernel;
   const answer =
     question.command === "search"
-      ? searchWithSleepers(
-          kernel.view,
-          matchingText(question.text, kernel.view.keys.kinds),
-          maxFound,
-          maxSleeperSearchMs,
-        )
-      : commandTable.inspect.answer(storedReader(kernel.view), question);
-  return { ...answer, turn: kernel.view.executed };
+      ? searchWithSleepers(view, matchingText(question.text, view.keys.kinds), maxFound, maxSleeperSearchMs)
+      : commandTable.inspect.answer(storedReader(view), question);
+  return { ...answer, turn: view.executed };
 }
 
 function forgetState(): void {

@@ -3,12 +3,11 @@
  * the first question, has a copy of the state in memory, and ends when nobody has asked for a while.
  */
 import type { Worker } from "node:worker_threads";
-import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { endThread, startThread } from "../../system/threads.ts";
 import type { ControlRequest } from "./command-table.ts";
-import type { SentError } from "./control-socket.ts";
+import { errorOfNode, type SentError } from "./control-socket.ts";
 import type { StoredQuestion } from "./find-stored.ts";
 
 /** `turn`: the state after this turn, or the last durable one. */
@@ -82,7 +81,7 @@ export class Past {
       const asked = this.#waiting.get(number);
       this.#waiting.delete(number);
       if (json !== undefined) asked?.resolve(json);
-      else asked?.reject(new MaceKenError(error!.code as ErrorCode, error!.message, { remedy: error!.remedy }));
+      else asked?.reject(errorOfNode(error!, "MK_HELD_BACK"));
       if (this.#waiting.size === 0) this.#idle = setTimeout(() => this.#endIdle(thread), idleMs).unref();
     });
     return thread;

@@ -2,24 +2,26 @@
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import type { RedoCall, RedoneStep, RedoVerdict } from "../../executor/redo-turn.ts";
+import type { RedoneStep, RedoVerdict } from "../../executor/redo-turn.ts";
 import { longTokenOf } from "../../keys/sleep/sleeper-operations.ts";
 import type { RedoneStepText } from "../../observe/format/phrase.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { argumentBounds, viewOf } from "../../observe/format/view.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
-import type { WorkFilter } from "../../observe/state/work-filter.ts";
-import { answerAfterMs, type CancelAnswer, forEachCall } from "./cancel-commands.ts";
-import type { NodeWriter } from "./command-row.ts";
-import type { EntryId } from "./listing.ts";
+import { answerAfterMs, type CancelAnswer, forEachCall, callId, callFilter } from "./cancel-commands.ts";
+import { type CheckedArgs, flag, listOf, type NodeWriter, optional, text } from "./command-row.ts";
 
-export interface RedoChoice extends Pick<RedoCall, "dryRun" | "force"> {
-  readonly ids: readonly EntryId[];
-  readonly filter?: WorkFilter | undefined;
+export const redoArguments = {
+  ids: listOf(callId),
+  filter: callFilter,
   /** The call is meant only while it waits for the steps that an earlier report was about. */
-  readonly token?: string | undefined;
-}
+  token: optional(text),
+  dryRun: flag,
+  force: flag,
+};
+
+export type RedoChoice = CheckedArgs<typeof redoArguments>;
 
 export interface RedoReport extends Pick<RedoVerdict, "result" | "reason"> {
   readonly steps: readonly RedoneStepText[];

@@ -9,11 +9,10 @@ import type { LostRange, SortedMerge } from "../../base/sorted-files.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { storedNamesOf } from "../../observe/format/typed-keys.ts";
-import { merged } from "../../observe/state/merged.ts";
+import { merged, maxOf } from "../../observe/state/merged.ts";
 import { inSlices } from "../process/slices.ts";
 import {
   answersIn,
-  exactly,
   listOf,
   type NodeWriter,
   optional,
@@ -21,8 +20,8 @@ import {
   type PurgedFiles,
   text,
   writes,
+  flag,
 } from "./command-row.ts";
-import { mergeKept } from "../../observe/kept-copies.ts";
 
 export interface SortedSize {
   readonly files: number;
@@ -57,7 +56,7 @@ const jobs = new Map<string, Job>();
 
 const job = optional(text);
 const merge = (answers: readonly PartAnswer<SortedAnswer>[]): SortedAnswer =>
-  merged(answersIn(answers), { kept: mergeKept });
+  merged(answersIn(answers), { kept: (parts) => merged(parts, { lastAnswerAt: maxOf, keepAnswersMs: maxOf }) });
 
 export const sortedCommands = {
   "sorted flush": writes({
@@ -71,7 +70,7 @@ export const sortedCommands = {
   }),
 
   compact: writes({
-    arguments: { job, skipsDamage: optional(exactly(true)) },
+    arguments: { job, skipsDamage: flag },
     answer: (node, args) =>
       answerOfJob(node, args.job, async () => {
         await compact(node, args.skipsDamage && "skip");

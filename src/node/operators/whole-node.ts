@@ -94,15 +94,9 @@ export class WholeNode {
     return row.merge!(answers, question, { name: own.node, count: own.count, own, shares, machines });
   }
 
-  async #ask(part: number, request: ControlRequest, timeoutMs: number): Promise<PartShare> {
-    const isUrgent = timeoutMs === figuresTimeoutMs;
-    return (await this.#options.control({
-      command: "of part",
-      part,
-      request,
-      waitMs: timeoutMs,
-      isUrgent,
-    })) as PartShare;
+  #ask(part: number, request: ControlRequest, waitMs: number): Promise<PartShare> {
+    const isUrgent = waitMs === figuresTimeoutMs;
+    return this.#options.control({ command: "of part", part, request, waitMs, isUrgent }) as Promise<PartShare>;
   }
 
   #askAll(request: ControlRequest, timeoutMs: number): Promise<Share[]> {

@@ -57,7 +57,7 @@ export class LazyHttp {
   /** Errors: MK_HELD_BACK if its files are gone. */
   async ownMetrics(): Promise<string> {
     await this.load().catch((cause: unknown) => Promise.reject(filesAreGone(cause)));
-    return this.#own!.metrics().body;
+    return this.#own!.metrics();
   }
 
   /** Errors: those of the dashboard's questions. */
@@ -69,13 +69,7 @@ export class LazyHttp {
   async #load(): Promise<NodeHttp> {
     const { app, kernel, figures, dashboard, log, ...options } = this.#options;
     const { part } = kernel.options;
-    const [
-      { NodeHttp },
-      { metricsContentType: contentType, metricsOf },
-      { programMetrics },
-      { UnawaitedCalls },
-      forParts,
-    ] = await Promise.all([
+    const [{ NodeHttp }, { metricsText }, { programMetrics }, { UnawaitedCalls }, forParts] = await Promise.all([
       import("../server/node-http.ts"),
       import("../../observe/state/metrics.ts"),
       import("../../observe/state/program-metrics.ts"),
@@ -94,7 +88,7 @@ export class LazyHttp {
     const unawaitedCalls = (): number | undefined => UnawaitedCalls.of(kernel).count();
     const own = {
       metrics: () =>
-        metricsOf(kernel, { ...figures(), answers, unawaitedCalls, live: http.liveFigures, program: program() }),
+        metricsText(kernel, { ...figures(), answers, unawaitedCalls, live: http.liveFigures, program: program() }),
       ask: async (question: unknown): Promise<string> => {
         if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
         return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);
@@ -102,8 +96,7 @@ export class LazyHttp {
     };
     this.#own = own;
     const control = async (request: unknown): Promise<unknown> => dashboard!().control(request);
-    const whole =
-      forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: () => own.metrics().body });
+    const whole = forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: own.metrics });
     const messages = new KnownMessages(kernel);
     const routes = app.httpOptions?.fetch && (await import("../clients/own-routes.ts"));
     if (routes !== undefined && part !== undefined && part.index > 0 && app.factories.size > 0) {
@@ -122,7 +115,7 @@ export class LazyHttp {
       isKnown: (route) => messages.entryOf(route) !== undefined,
       missing: (route) => messages.whyMissing(route),
       metrics: own.metrics,
-      metricsOfParts: whole && (async () => ({ contentType, body: await whole.metrics() })),
+      metricsOfParts: whole && (() => whole.metrics()),
       loadLive: (edge) =>
         import("../live/live-requests.ts").then(
           ({ LiveRequests }) => new LiveRequests(edge),

@@ -30,7 +30,7 @@ import type { NodeWriter, PurgedFiles } from "../operators/command-row.ts";
 import { randomUint32 } from "../process/random-name.ts";
 import { trimCrashNote } from "../process/crash-note-file.ts";
 import { countKept, keptCopies } from "../../observe/kept-copies.ts";
-import { isOwnPart } from "../../observe/state/own-parts.ts";
+import { isOwnPart } from "../../observe/state/peers.ts";
 
 /** An archive needs some seconds to read the old files. One that is down is not waited for. */
 const removalTimeoutMs = 60_000;

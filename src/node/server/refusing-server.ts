@@ -30,7 +30,7 @@ export async function refusingServer(
     name,
     notReady: why,
     isStandby,
-    metrics: () => ({ contentType: "text/plain; version=0.0.4", body: "" }),
+    metrics: () => "",
     ask: () => Promise.reject(refusal()),
   });
   const isProbe = (url: string): boolean => probes.has(pathOf(url));

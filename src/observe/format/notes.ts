@@ -143,11 +143,8 @@ function makePrinter(json: boolean, part: number | undefined): (note: Note) => v
   // All nodes of a process share one listener, because none of them removes it.
   if (!stderr.listeners("error").includes(ignoreClosedStream)) stderr.on("error", ignoreClosedStream);
   const coloured = !json && stderr.isTTY && stderr.hasColors();
-  return notePrinter(stderr, {
-    json,
-    part,
-    ...(coloured ? { paint: (level, text) => styleText(colours[level], text) } : {}),
-  });
+  const paint = (level: Note["level"], text: string): string => (coloured ? styleText(colours[level], text) : text);
+  return notePrinter(stderr, { json, part, paint });
 }
 
 /** Prints only warnings and errors, for a node that is embedded in another program. */

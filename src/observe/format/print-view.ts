@@ -94,11 +94,8 @@ function labelOf(view: ContainerView): string {
     case "array":
       return view.size > 6 ? `(${view.size.toLocaleString("en")}) ` : "";
     default:
-      return view.class === undefined
-        ? ""
-        : view.class === "null prototype"
-          ? "[null prototype] "
-          : `${visibleLine(view.class)} `;
+      if (view.class === undefined) return "";
+      return view.class === "null prototype" ? "[null prototype] " : `${visibleLine(view.class)} `;
   }
 }
 

@@ -22,40 +22,26 @@ export function rareNotes(onNote: (note: Note) => void, options: RareNotesOption
     later = (action, afterMs) => setTimeout(action, afterMs).unref(),
   } = options;
   let isPause = false;
-  let lengthMs = intervalMs;
   let leftOut = 0;
   let last: Note | undefined;
-  const pause = (): void => {
+
+  const printAndPause = (note: Note, lengthMs: number): void => {
+    onNote(note);
     isPause = true;
-    later(end, lengthMs);
+    later(() => endPause(lengthMs), lengthMs);
   };
-  const end = (): void => {
+  const endPause = (lengthMs: number): void => {
     isPause = false;
-    const note = last;
-    if (note === undefined) {
-      lengthMs = intervalMs;
-      return;
-    }
-    onNote(
-      leftOut === 1
-        ? note
-        : {
-            ...note,
-            message: `${note.message} (and ${leftOut - 1} more such ${leftOut === 2 ? "note" : "notes"} in ${Math.round(lengthMs / 100) / 10} s)`,
-          },
-    );
+    if (last === undefined) return;
+    const others = ` (and ${leftOut - 1} more such ${leftOut === 2 ? "note" : "notes"} in ${Math.round(lengthMs / 100) / 10} s)`;
+    const note = leftOut === 1 ? last : { ...last, message: last.message + others };
     last = undefined;
     leftOut = 0;
-    lengthMs = Math.min(lengthMs * 2, maxIntervalMs);
-    pause();
+    printAndPause(note, Math.min(lengthMs * 2, maxIntervalMs));
   };
   return (note) => {
-    if (isPause) {
-      leftOut++;
-      last = note;
-      return;
-    }
-    onNote(note);
-    pause();
+    if (!isPause) return printAndPause(note, intervalMs);
+    leftOut++;
+    last = note;
   };
 }

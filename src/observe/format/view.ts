@@ -106,14 +106,10 @@ class Viewer {
   view(value: unknown, depth: number, path: string): View {
     this.#left--;
     switch (typeof value) {
-      case "string":
-        return value.length <= this.#bounds.stringUnits
-          ? value
-          : {
-              $: "string",
-              value: value.slice(0, this.#bounds.stringUnits),
-              more: value.length - this.#bounds.stringUnits,
-            };
+      case "string": {
+        const max = this.#bounds.stringUnits;
+        return value.length <= max ? value : { $: "string", value: value.slice(0, max), more: value.length - max };
+      }
       case "number":
         return Number.isFinite(value) && !Object.is(value, -0)
           ? value
@@ -206,11 +202,12 @@ export function containerContents(object: object, isLive = false, longList = 10_
     }
     case "map": {
       const map = object as Map<unknown, unknown>;
-      return { kind: "map", size: map.size, each: () => mapEntries(map) };
+      const each = () => Map.prototype.entries.call(map).map(([key, value]) => [{ key }, value] as const);
+      return { kind: "map", size: map.size, each };
     }
     case "set": {
       const set = object as Set<unknown>;
-      return { kind: "set", size: set.size, each: () => setItems(set) };
+      return { kind: "set", size: set.size, each: () => Set.prototype.values.call(set).map((value, i) => [i, value]) };
     }
     default: {
       const name = shownAs(object)?.name ?? classNameOf(object);
@@ -226,15 +223,6 @@ export function containerContents(object: object, isLive = false, longList = 10_
 function* itemsThenFields(array: unknown[], extra: readonly string[]): Iterable<[string | number, unknown]> {
   for (let i = 0; i < array.length; i++) yield [i, array[i]];
   for (const key of extra) yield [key, dataOf(array, key)];
-}
-
-function* mapEntries(map: Map<unknown, unknown>): Iterable<[{ key: unknown }, unknown]> {
-  for (const [key, value] of Map.prototype.entries.call(map)) yield [{ key }, value];
-}
-
-function* setItems(set: Set<unknown>): Iterable<[number, unknown]> {
-  let i = 0;
-  for (const value of Set.prototype.values.call(set)) yield [i++, value];
 }
 
 /**
@@ -315,7 +303,5 @@ function dateText(date: Date): string {
 }
 
 function bytesView(type: string, bytes: Uint8Array, length: number): View {
-  let hex = "";
-  for (const byte of bytes.subarray(0, hexBytes)) hex += byte.toString(16).padStart(2, "0");
-  return { $: "bytes", type, length, hex };
+  return { $: "bytes", type, length, hex: bytes.subarray(0, hexBytes).toHex() };
 }

@@ -25,11 +25,9 @@ export function matchingText(text: string, kinds?: Kinds): Matches {
 
 /** Like `matchingText`, but a number is not found within a longer one: 4005 is in `order-4005`, and not in `order-14005`. */
 export function matchingWord(word: string, kinds?: Kinds): Matches {
-  const literal = word.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
-  const pattern = new RegExp(
-    `${/^\d/.test(word) ? "(?<!\\d)" : ""}${literal}${/\d$/.test(word) ? "(?!\\d)" : ""}`,
-    "iu",
-  );
+  const before = /^\d/.test(word) ? "(?<!\\d)" : "";
+  const after = /\d$/.test(word) ? "(?!\\d)" : "";
+  const pattern = new RegExp(before + RegExp.escape(word) + after, "iu");
   return matching(word, kinds, (each) => pattern.test(each));
 }
 

@@ -20,7 +20,7 @@ import {
 import { handlerInFingerprint, serviceInFingerprint } from "../../turn/state/request-keys.ts";
 import { SuspendedCall, promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { YieldedValues } from "../../turn/state/yielded-values.ts";
-import type { PatchDescriber } from "../state/describe-patch.ts";
+import type { PatchDescriber, EntryChange } from "../state/describe-patch.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { outcomeText, describePayload, requestText } from "../state/describe-payload.ts";
 import { rhythmOf } from "../state/timers.ts";
@@ -43,7 +43,7 @@ export function inputFor(text: string, ...handlers: string[]): InputWords {
   return { text, services: handlers.map((handler) => /^([\w.-]+)\.[^.]+$/.exec(handler)?.[1]) };
 }
 
-type Entries = Parameters<Parameters<PatchDescriber["take"]>[0]>[1];
+type Entries = readonly EntryChange[] | undefined;
 
 /** The keys whose entries have only moved to the end of the table, as an idempotency key does with a late answer. */
 function movedKeys(table: Map<unknown, unknown>, entries: Entries): ReadonlySet<unknown> {
@@ -86,44 +86,31 @@ export class SystemDescriber {
   readonly action: string | undefined;
   /** The key of the effect that an operator has retried. */
   readonly #retriedKey: string | undefined;
-  readonly #lastId: number;
   /** The sleeping keys whose entries in the write buffer have changed. */
   readonly #rewritten = new Set<string>();
   readonly #paths: PatchDescriber["paths"];
   readonly #state: NodeState;
-  readonly #now: number;
+  readonly #turn: TurnFacts;
   /** These objects only index calls and dead letters, which are described themselves. */
   #peerCalls: ReadonlySet<unknown> | undefined;
 
   readonly #tables: ReadonlyMap<object, DescribeEntry>;
 
-  /** The table of erasures before and after the turn, because the last turn of an erasure removes it from the state. */
-  readonly #erasing: readonly (object | undefined)[];
-
   /** The keys that wake in this turn. Their timers, calls, rows and idempotency keys only move into the heap. */
   readonly #woken: ReadonlySet<string>;
-  readonly #takenKeys: ReadonlySet<string>;
-  readonly #visited: VisitedKeys;
 
-  constructor(
-    paths: PatchDescriber["paths"],
-    state: NodeState,
-    { now, label = "", lastId, erasing: erasingBefore, takenKeys, visited }: TurnFacts,
-  ) {
+  constructor(paths: PatchDescriber["paths"], state: NodeState, turn: TurnFacts) {
+    const { label = "", takenKeys, visited } = turn;
     [, this.action, this.#retriedKey] = operatorLabel.exec(label) ?? [];
-    this.#lastId = lastId;
     this.calls = new CallDescriber(paths, state, (text, service) => this.#keep(text, service));
     this.#woken = new Set([...takenKeys].filter((name) => state.keyed!.has(name) && !visited.names.has(name)));
     for (const name of takenKeys) {
       if (state.sorted!.buffer?.entries.has(sleeperKey(name)) === true) continue;
       this.#keep(`service ${name} ${state.keyed!.has(name) ? "wakes" : "ended"}`, name);
     }
-    this.#visited = visited;
-    this.#takenKeys = takenKeys;
-    this.#erasing = [erasingBefore, state.erasing];
     this.#paths = paths;
     this.#state = state;
-    this.#now = now;
+    this.#turn = turn;
     this.#tables = this.#tablesOf(state);
   }
 
@@ -140,41 +127,25 @@ export class SystemDescriber {
       return this.#answered(object);
     if (this.calls.take(object, before as Map<string, unknown>)) return true;
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
-    // The outline describes the code, and the fences describe clients, so their changes are not changes of the data.
-    if (object === state.outline || object === state.fences) return true;
     this.#peerCalls ??= new Set(objectsOfPeerCalls(state));
     if (this.#peerCalls.has(object)) return true;
-    const { sorted, sleep, idempotency } = state;
-    if (idempotency && [idempotency, idempotency.answerFiles, ...idempotency.periods].includes(object as never))
-      return true;
-    if (
-      sorted !== undefined &&
-      [sorted, sorted.deleted, sleep, sleep?.counts, sleep?.pass, sleep?.eras].includes(object as never)
-    )
-      return true;
-    if (object === sorted?.buffer) return true;
-    if (object === sorted?.buffer?.entries) return this.#buffered(entries);
-    if (sleep?.shared !== undefined && [sleep.shared.objects, sleep.shared.holders].includes(object as never))
-      return true;
+    if (object === state.sorted?.buffer?.entries) return this.#buffered(entries);
+    if (bookkeepingOf(state).includes(object)) return true;
     if (this.#woken.size > 0 && object === state.keys) return true;
     if (this.#keyTables(object, entries, before)) return true;
-    // These objects only count dead letters and stored answers, which are described themselves.
-    const { answers, refused } = state;
-    if (refused !== undefined && [refused, ...Map.prototype.values.call(refused)].includes(object)) return true;
-    if (answers !== undefined && [answers, answers.files, ...Map.prototype.values.call(answers.files)].includes(object))
-      return true;
     const report = entries === undefined ? undefined : this.#tables.get(object);
     if (report === undefined) return this.#tables.has(object);
     const hasServices = object === state.services || object === state.keyed;
     const moved = object === state.keys ? movedKeys(state.keys, entries) : undefined;
     for (const { kind, key, had, before: was } of entries!) {
-      if (moved?.has(key) === true || this.#visited.earlierWork.get(object)?.has(key) === true) continue;
+      if (moved?.has(key) === true || this.#turn.visited.earlierWork.get(object)?.has(key) === true) continue;
       const value = kind === operation.set ? Map.prototype.get.call(object as Map<unknown, unknown>, key) : was;
       // An entry may come and go in one turn, as the timers and calls of a sleeping key do when it is erased.
       if (value === undefined && !hasServices) continue;
       if (kind === operation.set && this.#hasOnlyWoken(key, value)) continue;
       // A key that is born into the cache leaves the table in its first turn.
-      const born = object === state.keyed && value === undefined ? this.#visited.findBorn(key as string) : undefined;
+      const born =
+        object === state.keyed && value === undefined ? this.#turn.visited.findBorn(key as string) : undefined;
       if (born !== undefined) {
         report("new", key, born, false);
         // The loader does not know this copy, and would never drop it as garbage.
@@ -192,14 +163,14 @@ export class SystemDescriber {
     for (const [at, line] of this.kept.entries())
       if (continued !== undefined && line.service === undefined && line.text.startsWith("dead letter "))
         this.kept[at] = { ...line, service: continued };
-    const mayBeOlder = this.#takenKeys.size > 0;
+    const mayBeOlder = this.#turn.takenKeys.size > 0;
     for (const { promise, outcome, at, what } of events)
-      if (promise?.state === pending && outcome === null && (at === this.#now || !mayBeOlder))
+      if (promise?.state === pending && outcome === null && (at === this.#turn.now || !mayBeOlder))
         this.calls.waits(promise, what);
     const retried = this.#state.effects.get(this.#retriedKey ?? "");
     if (retried !== undefined) this.#keep(`${effectText(retried)} is tried again`, retried.service);
     if (this.action === "cancel a timer")
-      for (const name of new Set([...this.#takenKeys, ...this.#rewritten]))
+      for (const name of new Set([...this.#turn.takenKeys, ...this.#rewritten]))
         this.#keep(`a timer of ${name} is cancelled while the key sleeps`, name);
     if (this.action === "cancel a call")
       for (const name of this.calls.services) this.#keep(`an operator cancels a call of ${name}`, name);
@@ -208,7 +179,7 @@ export class SystemDescriber {
   /** Whether a new entry of a table is older work of a key that wakes. */
   #hasOnlyWoken(key: unknown, value: unknown): boolean {
     const id = value instanceof EffectState ? value.call : key;
-    return this.#woken.size > 0 && typeof id === "number" && id <= this.#lastId;
+    return this.#woken.size > 0 && typeof id === "number" && id <= this.#turn.lastId;
   }
 
   #buffered(entries: Entries): boolean {
@@ -222,8 +193,9 @@ export class SystemDescriber {
 
   /** Describes a change in the tables of kinds, lists and erasures. Returns false for any other object. */
   #keyTables(object: object, entries: Entries, before: unknown): boolean {
-    const { kinds, lists, ended } = this.#state;
-    if (object === kinds || object === lists || object === ended || this.#erasing.includes(object)) return true;
+    const { kinds, lists, ended, erasing } = this.#state;
+    // The last turn of an erasure removes the table of erasures from the state.
+    if ([kinds, lists, ended, erasing, this.#turn.erasing].includes(object)) return true;
     for (const [id, list] of lists ?? []) {
       if (object === list) {
         const wasRebuilding = (before as Map<string, unknown>).get("rebuild") !== undefined;
@@ -248,63 +220,46 @@ export class SystemDescriber {
   #tablesOf(state: NodeState): ReadonlyMap<object, DescribeEntry> {
     const { services, keyed = new Map(), timers, calls, local, deferred, effects, keys, sessions, dead } = state;
     return new Map<object, DescribeEntry>([
-      [
-        services,
-        (what, key, service: object) => {
-          if (what === "new") this.#birth(String(key), service);
-          else this.#keep(`service ${String(key)} removed`, String(key));
-        },
-      ],
-      [
-        keyed,
-        (what, key, service: object) => {
-          if (what === "new") this.#paths.name(service, String(key));
-          if (this.#takenKeys.has(String(key))) return;
-          if (what === "new") this.#birth(String(key), service);
-          else this.#keep(`service ${String(key)} ended`, String(key));
-        },
-      ],
+      [services, (what, key, service?: object) => this.#service(what, String(key), service, "removed")],
+      [keyed, (what, key, service: object) => this.#key(what, String(key), service)],
       [timers, (what, _, timer: TimerState) => this.#timer(what, timer)],
       [calls, (what, _, reply: ReplyState) => this.#call(what, reply)],
       [local, (what, _, message: LocalMessage) => this.#local(what, message)],
       [deferred, (what, _, request: RequestMessage) => this.#deferred(what, request)],
       [effects, (what, _, effect: EffectState) => this.#effect(what, effect)],
-      [
-        keys,
-        (what, key, entry: KeyState, isReplaced) => {
-          const handler = handlerInFingerprint(entry.fingerprint);
-          if (what === "gone") this.#keep(`${keyName(key)} forgotten`);
-          else if (handler !== undefined)
-            this.keyed = {
-              text: `request ${handler} with ${keyName(key)}`,
-              services: [serviceInFingerprint(state, entry.fingerprint)],
-            };
-          // The entry of an erasing request is a tombstone from its own turn on, and no longer names the handler.
-          else if (!isReplaced && entry.at === this.#now) this.keyed = { text: `request with ${keyName(key)}` };
-          else this.#keep(`${keyName(key)} belonged to an erased service`);
-        },
-      ],
-      [
-        sessions,
-        (what, key) => {
-          if (what === "gone") this.#keep(`session ${String(key)} forgotten`);
-        },
-      ],
-      [
-        dead,
-        (what, key, letter: DeadLetter) =>
-          this.#keep(
-            what === "new" ? `dead letter ${String(key)}: ${letterText(letter)}` : `dead letter ${String(key)} gone`,
-            serviceOfLetter(letter, state),
-          ),
-      ],
+      [keys, (what, key, entry: KeyState, isReplaced) => this.#request(what, keyName(key), entry, isReplaced)],
+      [sessions, (what, key) => what === "gone" && this.#keep(`session ${String(key)} forgotten`)],
+      [dead, (what, key, letter: DeadLetter) => this.#letter(what, String(key), letter)],
     ]);
   }
 
   /** `service` is undefined if the same turn has removed it again. */
-  #birth(name: string, service: object | undefined): void {
-    if (service !== undefined) this.born.set(name, service);
-    this.#keep(`service ${name} born`, name);
+  #service(what: "new" | "gone", name: string, service: object | undefined, end: "removed" | "ended"): void {
+    if (what === "new" && service !== undefined) this.born.set(name, service);
+    this.#keep(`service ${name} ${what === "new" ? "born" : end}`, name);
+  }
+
+  #key(what: "new" | "gone", name: string, service: object): void {
+    if (what === "new") this.#paths.name(service, name);
+    if (!this.#turn.takenKeys.has(name)) this.#service(what, name, service, "ended");
+  }
+
+  #request(what: "new" | "gone", key: string, { fingerprint, at }: KeyState, isReplaced = false): void {
+    const handler = handlerInFingerprint(fingerprint);
+    if (what === "gone") this.#keep(`${key} forgotten`);
+    else if (handler !== undefined)
+      this.keyed = {
+        text: `request ${handler} with ${key}`,
+        services: [serviceInFingerprint(this.#state, fingerprint)],
+      };
+    // The entry of an erasing request is a tombstone from its own turn on, and no longer names the handler.
+    else if (!isReplaced && at === this.#turn.now) this.keyed = { text: `request with ${key}` };
+    else this.#keep(`${key} belonged to an erased service`);
+  }
+
+  #letter(what: "new" | "gone", id: string, letter: DeadLetter): void {
+    const text = what === "new" ? `dead letter ${id}: ${letterText(letter)}` : `dead letter ${id} gone`;
+    this.#keep(text, serviceOfLetter(letter, this.#state));
   }
 
   #callsEnded(entries: Entries): boolean {
@@ -332,8 +287,8 @@ export class SystemDescriber {
   #timer(what: "new" | "gone", timer: TimerState): void {
     const promise = promiseOfTimer(timer);
     if (promise !== undefined) {
-      if (what === "new") this.calls.waits(promise, span(timer.dueAt - this.#now));
-      else if (timer.dueAt <= this.#now) this.input ??= { text: "timer of a call that waited" };
+      if (what === "new") this.calls.waits(promise, span(timer.dueAt - this.#turn.now));
+      else if (timer.dueAt <= this.#turn.now) this.input ??= { text: "timer of a call that waited" };
       return;
     }
     const name = this.#nameOf(timer.service);
@@ -342,19 +297,19 @@ export class SystemDescriber {
       const { periodMs, timetable } = timer;
       const period = periodMs > 0 ? `, then ${rhythmOf({ periodMs, ...timetable })}` : "";
       this.#keep(
-        `timer ${method}(${formatValueList(timer.args)}) due in ${span(timer.dueAt - this.#now)}${period}`,
+        `timer ${method}(${formatValueList(timer.args)}) due in ${span(timer.dueAt - this.#turn.now)}${period}`,
         name,
       );
-    } else if (timer.dueAt <= this.#now && this.action === undefined)
+    } else if (timer.dueAt <= this.#turn.now && this.action === undefined)
       this.input ??= { text: `timer ${method}`, services: [name] };
     else this.#keep(`timer ${method} cancelled`, name);
   }
 
   #timerMoved(timer: TimerState, before: Map<string, unknown>): boolean {
     const name = this.#nameOf(timer.service);
-    if ((before.get("dueAt") as number) <= this.#now)
+    if ((before.get("dueAt") as number) <= this.#turn.now)
       this.input ??= { text: `timer ${name}.${timer.method}`, services: [name] };
-    this.#keep(`timer ${name}.${timer.method} due again in ${span(timer.dueAt - this.#now)}`, name);
+    this.#keep(`timer ${name}.${timer.method} due again in ${span(timer.dueAt - this.#turn.now)}`, name);
     return true;
   }
 
@@ -393,12 +348,9 @@ export class SystemDescriber {
     const request = "request" in message ? message.request : undefined;
     const service = request && (keyToWake(request) ?? request.service);
     if (what === "new") {
-      const isOfProgram = request !== undefined && !isUpkeep(request);
-      this.#keep(
-        `to itself: ${text}`,
-        service,
-        isOfProgram ? { args: viewOf(request.args, argumentBounds), isSent: true } : {},
-      );
+      const sent =
+        request && !isUpkeep(request) && ({ args: viewOf(request.args, argumentBounds), isSent: true } as const);
+      this.#keep(`to itself: ${text}`, service, sent || {});
     } else if (request !== undefined) {
       this.ownRequest ??= { text: `own message ${text}`, services: [service] };
       this.input ??= this.ownRequest;
@@ -432,6 +384,20 @@ export class SystemDescriber {
       this.#keep("a deferred reply is settled", this.calls.serviceOf(object.owner ?? object));
     return true;
   }
+}
+
+/** The objects whose changes are no changes of the data. */
+function bookkeepingOf({ outline, fences, sorted, sleep, idempotency, answers, refused }: NodeState): unknown[] {
+  const valuesOf = (table: Map<unknown, unknown> | undefined) => (table ? Map.prototype.values.call(table) : []);
+  return [
+    // The outline describes the code, and the fences describe clients.
+    [outline, fences],
+    [idempotency, idempotency?.answerFiles, ...(idempotency?.periods ?? [])],
+    [sorted, sorted?.deleted, sorted?.buffer],
+    [sleep, sleep?.counts, sleep?.pass, sleep?.eras, sleep?.shared?.objects, sleep?.shared?.holders],
+    // These only count dead letters and stored answers, which are described themselves.
+    [refused, ...valuesOf(refused), answers, answers?.files, ...valuesOf(answers?.files)],
+  ].flat();
 }
 
 function effectText({ name, args }: EffectState): string {

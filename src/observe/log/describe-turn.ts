@@ -9,6 +9,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { describeVisits } from "./describe-visits.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
 import { EventState, type NodeState } from "../../turn/state/node-state.ts";
+import { maySleep, storedKinds } from "../../keys/view/key-view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { maxDescriptionLength } from "../../turn/contract/turn-input.ts";
 import { initialFields, PatchDescriber, rootName, type Change, type ChangedObjects } from "../state/describe-patch.ts";
@@ -19,6 +20,7 @@ import { allSleepers, nameInSleeperKey } from "../../turn/sorted/sleeper-format.
 import type { Shape } from "../../heap/objects/shapes.ts";
 import type { TableChange } from "./describe-calls.ts";
 import { inputFor, type InputWords, SystemDescriber } from "./describe-tables.ts";
+import { Kinds } from "../../service/kinds.ts";
 
 export interface TurnDescription {
   readonly turn: number;
@@ -77,7 +79,12 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
 
   /** Learns the names and paths of all objects that exist before the first watched turn. */
   begin(root: object): void {
-    this.#nameRoot(root as NodeState);
+    const state = root as NodeState;
+    this.#state = state;
+    this.#erasing = state.erasing;
+    this.#files = state.sorted?.files;
+    this.paths.name(state, rootName);
+    for (const [name, service] of allServices(state)) this.paths.name(service, name);
     this.paths.spread(root);
     this.#lastId = this.#view.lastId;
   }
@@ -116,14 +123,8 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
       const woken = (root as NodeState).keyed!.get(name);
       if (woken !== undefined) this.paths.name(woken, name);
     }
-    const system = new SystemDescriber(this.paths, root as NodeState, {
-      now,
-      label: head.label,
-      lastId,
-      erasing: this.#erasing,
-      takenKeys,
-      visited,
-    });
+    const facts = { now, label: head.label, lastId, erasing: this.#erasing, takenKeys, visited };
+    const system = new SystemDescriber(this.paths, root as NodeState, facts);
     this.#erasing = (root as NodeState).erasing;
     const changes = this.take((object, entries, before) => system.take(object, entries, before));
     changes.push(...visited.changes);
@@ -202,20 +203,22 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   }
 
   /** Undefined before the first turn. */
-  get state(): NodeState | undefined {
-    return this.#state;
+  get kinds(): Kinds | undefined {
+    return this.#state && storedKinds(this.#state);
+  }
+
+  /** Whether a service has had this stored name so far. */
+  hasService(name: string): boolean {
+    return this.paths.hasName(name);
+  }
+
+  /** Whether keys of this name's kind sleep now. No sorted file is read, so the key itself may not exist. */
+  maySleep(name: string): boolean {
+    return maySleep(this.#state ?? {}, name);
   }
 
   #peer(index: number): string {
     return this.#peers.get(index) ?? this.#view.channels.at(index)?.peer ?? `channel ${index}`;
-  }
-
-  #nameRoot(root: NodeState): void {
-    this.#state = root;
-    this.#erasing = root.erasing;
-    this.#files = root.sorted?.files;
-    this.paths.name(root, rootName);
-    for (const [name, service] of allServices(root)) this.paths.name(service, name);
   }
 
   #birth(root: NodeState): Change[] {

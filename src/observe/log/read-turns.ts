@@ -3,30 +3,20 @@
  * copy of the state in memory, because a change can only be described if the state before it is known.
  */
 import type { Disk } from "../../log/disk/disk.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import type { Kinds } from "../../service/kinds.ts";
-import { maySleep, storedKinds } from "../../keys/view/key-view.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { isTransient, kernelWithoutApp, scanIfLong } from "./read-directory.ts";
 import { asLostRace } from "../../log/disk/log-error.ts";
 
 export interface TurnsRead {
-  readonly kernel: Kernel;
   /** The turn of the snapshot where reading began, or 0. If it is `first - 1` or later, the log has no earlier turns. */
   readonly snapshotTurn: number;
   readonly turns: Iterable<TurnDescription>;
-  /** The names of the services that exist after the last turn. Call it only after reading all turns. */
-  services(): readonly string[];
-  /** Whether a service has had this stored name in the turns that were read so far. */
-  hasService(name: string): boolean;
-  /** Whether keys of this name's kind sleep after these turns. No sorted file is read, so the key itself may not exist. */
-  maySleep(name: string): boolean;
-  /** The kinds of the app after the turns that were read so far. */
-  kinds(): Kinds | undefined;
+  /** What the turns that were read so far say about names. */
+  readonly names: Pick<TurnDescriber, "services" | "kinds" | "hasService" | "maySleep">;
 }
 
 export interface TurnsAsked {
@@ -55,13 +45,10 @@ export function describeTurns(
   const log = open();
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
   const described: TurnDescription[] = [];
-  const describer = new TurnDescriber(
-    kernel.view,
-    (turn) => {
-      if (turn.turn >= first && turn.turn <= upTo) described.push(turn);
-    },
-    maxPerShape,
-  );
+  const onTurn = (turn: TurnDescription): void => {
+    if (turn.turn >= first && turn.turn <= upTo) described.push(turn);
+  };
+  const describer = new TurnDescriber(kernel.view, onTurn, maxPerShape);
   let watching = false;
   const watch = (): void => {
     if (watching) return;
@@ -83,15 +70,7 @@ export function describeTurns(
     loader.records(tried.record);
     yield* described;
   }
-  return {
-    kernel,
-    snapshotTurn: log.snapshotTurn,
-    turns: turns(),
-    services: () => describer.services,
-    kinds: () => describer.state && storedKinds(describer.state),
-    maySleep: (name) => maySleep(describer.state ?? {}, name),
-    hasService: (name) => describer.paths.hasName(name),
-  };
+  return { snapshotTurn: log.snapshotTurn, turns: turns(), names: describer };
 }
 
 /** Reading fails after this many tries in a row that have yielded no turn. */
@@ -133,13 +112,9 @@ export function streamTurns(
   }
   return {
     snapshotTurn: read.snapshotTurn,
-    get kernel() {
-      return read.kernel;
-    },
     turns: turns(),
-    services: () => read.services(),
-    kinds: () => read.kinds(),
-    maySleep: (name) => read.maySleep(name),
-    hasService: (name) => read.hasService(name),
+    get names() {
+      return read.names;
+    },
   };
 }

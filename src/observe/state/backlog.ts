@@ -3,7 +3,7 @@
  * and held calls; and what each sort of input waits for. The totals are cheap, and go into the metrics. Finding the owners
  * takes a scan of what waits, which the caller runs in slices. Changes nothing, and wakes no key.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { DueTimers, InputWait, KernelView } from "../../kernel/kernel-view.ts";
@@ -110,12 +110,7 @@ function summedWaits(waits: readonly InputWait[]): InputWait[] {
 
 /** Undefined if the sorted files cannot be read. The other metrics are needed most at such a time. */
 export function dueTimersOf({ backlog }: KernelView): DueTimers | undefined {
-  try {
-    return backlog.dueTimers;
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return undefined;
-  }
+  return unlessThrown(MaceKenError, () => backlog.dueTimers);
 }
 
 export interface BacklogMoment {

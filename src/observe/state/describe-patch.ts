@@ -190,8 +190,11 @@ export function describeChanges(
   let found = 0;
   for (const describe of changesOf(path, object, before, entries))
     if (++found <= maxPerObject) changes.push(describe());
-  if (found > maxPerObject) changes.push(moreChanges(path, found - maxPerObject));
-  return inService(name, changes);
+  const count = found - maxPerObject;
+  if (count > 0) changes.push({ path, what: "content", count, text: `${path}: … ${count} more changes` });
+  // The changes are not copied, because `phrases` knows them by identity.
+  if (name !== undefined && name !== rootName) for (const change of changes) change.service = name;
+  return changes;
 }
 
 /** The fields with which a new service is first stored, each as a change. */
@@ -201,16 +204,6 @@ export function initialFields(name: string, service: object): Change[] {
 
 /** The name with which the paths into the system's own tables begin. */
 export const rootName = "(node)";
-
-/** Sets the service of each change, and returns the changes. They are not copied, because `phrases` knows them by identity. */
-function inService(name: string | undefined, changes: Change[]): Change[] {
-  if (name !== undefined && name !== rootName) for (const change of changes) change.service = name;
-  return changes;
-}
-
-function moreChanges(path: string, count: number): Change {
-  return { path, what: "content", count, text: `${path}: … ${count} more changes` };
-}
 
 function kindOf(object: object): string {
   return classNameOf(object) ?? "object";
@@ -275,14 +268,7 @@ function* fieldChanges(
       yield () => changeOf(at, "new", phrase`${at} = ${longValue(value)}`, undefined, value);
     } else if (!Object.is(before.get(name), value) && !isFirstImage(before.get(name), value)) {
       changed = true;
-      yield () =>
-        changeOf(
-          at,
-          "set",
-          phrase`${at}: ${longValue(before.get(name))} -> ${longValue(value)}`,
-          before.get(name),
-          value,
-        );
+      yield () => assignment(at, before.get(name), value);
     }
   }
   for (const [name, value] of before) {
@@ -306,15 +292,7 @@ function* arrayChanges(path: string, was: ArrayContent, now: ArrayContent): Iter
   const { items: after } = now;
   if (before === undefined || after === undefined) {
     yield* fieldChanges(path, allFields(was), allFields(now), true);
-    if (was.length !== now.length)
-      yield () =>
-        changeOf(
-          `${path}.length`,
-          "set",
-          phrase`${path}.length: ${was.length} -> ${now.length}`,
-          was.length,
-          now.length,
-        );
+    if (was.length !== now.length) yield () => assignment(`${path}.length`, was.length, now.length);
     return;
   }
   yield* itemChanges(path, before, after);
@@ -330,39 +308,24 @@ function* itemChanges(path: string, before: readonly unknown[], after: readonly 
   const removed = before.slice(start, before.length - end);
   const added = after.slice(start, after.length - end);
   if (removed.length === added.length) {
-    for (let i = 0; i < added.length; i++) {
-      if (Object.is(removed[i], added[i])) continue;
-      const at = `${path}[${start + i}]`;
-      yield () =>
-        changeOf(at, "set", phrase`${at}: ${longValue(removed[i])} -> ${longValue(added[i])}`, removed[i], added[i]);
-    }
+    for (let i = 0; i < added.length; i++)
+      if (!Object.is(removed[i], added[i])) yield () => assignment(`${path}[${start + i}]`, removed[i], added[i]);
   } else if (removed.length === 0 && end === 0)
     yield () => changeOf(path, "push", phrase`${path}.push(${long(formatValueList(added))})`, undefined, added);
-  else if (added.length === 0 && end === 0)
-    yield () =>
-      changeOf(
-        path,
-        "pop",
-        removed.length === 1
-          ? phrase`${path}: its last item ${longValue(removed[0])} went`
-          : phrase`${path}: its last ${removed.length} items went: ${long(formatValueList(removed))}`,
-        removed,
-      );
-  else {
-    const [gone, come] = [removed, added].map((items) => long(formatValueList(items))) as [Long, Long];
-    yield () =>
-      changeOf(
-        path,
-        "splice",
-        added.length === 0
-          ? phrase`${path} at ${start}: ${removed.length} out (${gone})`
-          : removed.length === 0
-            ? phrase`${path} at ${start}: ${added.length} in (${come})`
-            : phrase`${path} at ${start}: ${removed.length} out (${gone}), ${added.length} in (${come})`,
-        removed,
-        added,
-      );
-  }
+  else if (added.length === 0 && end === 0) yield () => changeOf(path, "pop", popPhrase(path, removed), removed);
+  else yield () => changeOf(path, "splice", splicePhrase(`${path} at ${start}`, removed, added), removed, added);
+}
+
+function popPhrase(path: string, removed: readonly unknown[]): Phrase {
+  if (removed.length === 1) return phrase`${path}: its last item ${longValue(removed[0])} went`;
+  return phrase`${path}: its last ${removed.length} items went: ${long(formatValueList(removed))}`;
+}
+
+function splicePhrase(where: string, removed: readonly unknown[], added: readonly unknown[]): Phrase {
+  const [gone, come] = [removed, added].map((items) => long(formatValueList(items))) as [Long, Long];
+  if (added.length === 0) return phrase`${where}: ${removed.length} out (${gone})`;
+  if (removed.length === 0) return phrase`${where}: ${added.length} in (${come})`;
+  return phrase`${where}: ${removed.length} out (${gone}), ${added.length} in (${come})`;
 }
 
 function* entryChanges(
@@ -377,7 +340,7 @@ function* entryChanges(
     yield () => {
       if (kind === operation.clear)
         return changeOf(path, "clear", phrase`${path}.clear() (had ${String(before)})`, before);
-      const name = long(formatKey(key));
+      const name = typeof key === "object" && key !== null ? longValue(key) : long(keyText(key));
       if (kind === operation.delete) {
         const text = isMap
           ? phrase`${path}.delete(${name}) (was ${longValue(before)})`
@@ -422,10 +385,10 @@ function changeOf(
   return change;
 }
 
-function longValue(value: unknown): Long {
-  return long(formatValue(value));
+function assignment(path: string, before: unknown, after: unknown): Change {
+  return changeOf(path, "set", phrase`${path}: ${longValue(before)} -> ${longValue(after)}`, before, after);
 }
 
-function formatKey(key: unknown): string {
-  return typeof key === "object" && key !== null ? formatValue(key) : keyText(key);
+function longValue(value: unknown): Long {
+  return long(formatValue(value));
 }

@@ -8,6 +8,7 @@ import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { viewOf, type View } from "../format/view.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
+import type { Outcome } from "../../base/rejection.ts";
 
 export interface PayloadDescription {
   readonly kind: Payload["kind"] | "unreadable";
@@ -24,18 +25,15 @@ export function describePayload(bytes: Uint8Array): PayloadDescription {
     switch (payload.kind) {
       case "request": {
         const { service, method, args, refused } = payload;
-        if (refused !== undefined)
-          return { kind: "request", text: `${service}.${method}(${refused})`, service, method, args: viewOf(args) };
-        return { kind: "request", text: requestText(payload), service, method, args: viewOf(args) };
+        const text = refused === undefined ? requestText(payload) : `${service}.${method}(${refused})`;
+        return { kind: "request", text, service, method, args: viewOf(args) };
       }
       case "outcome":
         return { kind: "outcome", text: `answer of call ${payload.call}: ${outcomeText(payload.outcome)}` };
       case "failure": {
         const { what, error } = payload;
-        return {
-          kind: "failure",
-          text: `${what} failed: ${error instanceof Error ? String(error) : messageOf(error)}`,
-        };
+        const reason = error instanceof Error ? String(error) : messageOf(error);
+        return { kind: "failure", text: `${what} failed: ${reason}` };
       }
     }
   } catch {
@@ -49,10 +47,6 @@ export function requestText({ service, method, args }: Pick<RequestMessage, "ser
   return `${service}.${method}(${formatValueList(args)})`;
 }
 
-export function outcomeText(outcome: {
-  readonly ok: boolean;
-  readonly value?: unknown;
-  readonly error?: unknown;
-}): string {
+export function outcomeText(outcome: Outcome<unknown>): string {
   return outcome.ok ? formatValue(outcome.value) : String(outcome.error);
 }

@@ -53,17 +53,13 @@ export class GraphPaths {
 
   /** Notes the links below `root` breadth first, so that each object gets its shortest path. */
   spread(root: object): void {
-    const queue: object[] = [root];
-    const seen = new Set<object>(queue);
-    for (let at = 0; at < queue.length; at++) {
-      const container = queue[at]!;
+    const seen = new Set([root]);
+    // The loop also visits the objects that it adds.
+    for (const container of seen)
       eachChild(container, (step, child) => {
         this.note(container, step, child);
-        if (seen.has(child)) return;
         seen.add(child);
-        queue.push(child);
       });
-    }
   }
 
   /** Remembers this link to `child`. */

@@ -2,10 +2,10 @@
 import { formatNames } from "../format/format-names.ts";
 import type { EffectReport } from "./effects.ts";
 import type { FoundValue } from "./search-state.ts";
-import type { SuspendedCallReport } from "./suspended.ts";
+import { type SuspendedCallReport, formatWaits } from "./suspended.ts";
 import { rhythmOf, type TimerReport } from "./timers.ts";
 import { merged } from "./merged.ts";
-import { callTitle, waitText } from "../format/phrase.ts";
+import { callTitle } from "../format/phrase.ts";
 
 export type HitKind = "state" | "call" | "reply" | "deferred" | "timer" | "effect" | "message" | "dead" | "turn";
 
@@ -87,23 +87,14 @@ export function valueHit({ path, service, text, within }: FoundValue): Hit {
   return { kind: "state", what: path, ...(service === undefined ? {} : { service }), about };
 }
 
-export function callHit({
-  id,
-  what,
-  service,
-  since: beganAt,
-  waitingSince,
-  waitsFor,
-  join,
-  functions,
-}: SuspendedCallReport<number | string>): Hit {
-  const sources = waitText(waitsFor, join);
-  const since = waitingSince ?? beganAt;
+export function callHit(call: SuspendedCallReport<number | string>): Hit {
+  const { id, what, service, functions } = call;
+  const since = call.waitingSince ?? call.since;
   const frames = functions.map(({ function: title, file, line, locals }) => {
     const values = Object.entries(locals).map(([name, value]) => `${name}=${value}`);
     return [`at ${title}`, ...values, ...(file === "" ? [] : [`(${file}:${line})`])].join(" ");
   });
-  const waits = `waits ${sources.startsWith("until ") ? "" : "for "}${sources}${since === null ? "" : `, since ${since}`}`;
+  const waits = `${formatWaits(call)}${since === null ? "" : `, since ${since}`}`;
   return {
     kind: "call",
     ...(typeof id === "number" ? { id } : { callId: id }),

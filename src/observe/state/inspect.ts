@@ -4,7 +4,7 @@
  * array or Set.
  */
 import { visibleLine } from "../../base/visible-text.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import { didYouMean, nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
 import { entryCountOf } from "../../heap/objects/key-counts.ts";
@@ -27,6 +27,7 @@ import {
 import { ImageMeter } from "../../heap/images/image-meter.ts";
 import type { SleepFigures } from "../format/sleep-lines.ts";
 import { pendingOfKey, pendingOfNode } from "./key-reports.ts";
+import { hasService } from "./typed-paths.ts";
 
 export interface Inspection {
   /** The path as requested; empty for the list of services. */
@@ -126,17 +127,14 @@ function listServices(
   const view: View = { $: "object", size, fields, ...(more > 0 ? { more } : {}) };
   const copies = page.filter(({ storedVersion }) => storedVersion !== undefined);
   const roots = [...[services, keyed].filter((table) => table.size > 0), ...copies.map(({ service }) => service)];
-  return { path: "", view, ...measured(measuring, roots, sizes) };
+  return { path: "", view, ...(measuring && { measured: measureChildren(measuring, roots, sizes) }) };
 }
 
 function pageOfKeys(keys: KeyView, skip: number, count: number, maxKeys: number): KeyContent[] {
   const page: KeyContent[] = [];
   if (count <= 0) return page;
-  const all = keys.all();
-  let skipped = 0;
-  while (skipped < skip && all.next().done !== true) skipped++;
   // `count` small keys always fit this limit, so it only ends a page of large sleeping keys.
-  for (const key of firstKeys(all, count + maxKeys)) {
+  for (const key of firstKeys(Iterator.from(keys.all()).drop(skip), count + maxKeys)) {
     page.push(key.read({ isMeasured: true }));
     if (page.length === count) break;
   }
@@ -166,17 +164,8 @@ function inspectService(
     at += step.text;
   }
   const view = viewOf(value, bounds, at, sizes);
-  return { path, view, ...(typeof value === "object" && value !== null ? measured(measuring, [value], sizes) : {}) };
-}
-
-function measured(
-  measuring: Measuring | undefined,
-  roots: readonly object[],
-  sizes: Map<object, Sized>,
-): { measured?: boolean } {
-  return measuring === undefined
-    ? {}
-    : { measured: measureChildren(measuring.heap, roots, sizes, measuring.maxObjects) };
+  if (measuring === undefined || typeof value !== "object" || value === null) return { path, view };
+  return { path, view, measured: measureChildren(measuring, [value], sizes) };
 }
 
 interface Step {
@@ -191,12 +180,8 @@ const stepPattern = /\.(#?[\p{ID_Start}$_][\p{ID_Continue}$]*)|\[(\d+)\]|\[("(?:
 const maxNamed = 1_000;
 const maxListed = 50;
 
-function hasService(name: string, { state, keys }: Inspected): boolean {
-  return state.services.has(name) || keys.has(name);
-}
-
 function exactStart({ service, path }: ExactPath, node: Inspected): PathStart {
-  if (path.startsWith(service) && hasService(service, node)) return { service, length: service.length };
+  if (path.startsWith(service) && hasService(node, service)) return { service, length: service.length };
   const message = `there is no service ${JSON.stringify(formatName(service))} with this path`;
   throw new MaceKenError("MK_PATH_UNKNOWN", message, { details: { near: null } });
 }
@@ -206,7 +191,7 @@ function serviceIn(path: string, node: Inspected): PathStart {
   const { state, keys } = node;
   const { kinds } = keys;
   for (const text of serviceTextsIn(path)) {
-    const service = storedNamesOf(text, kinds).find((name) => hasService(name, node));
+    const service = storedNamesOf(text, kinds).find((name) => hasService(node, name));
     if (service !== undefined) return { service, length: text.length };
   }
   const names = [...state.services.keys()].slice(0, maxNamed).map((name) => formatName(name));
@@ -244,11 +229,9 @@ function parseSteps(path: string, from: number): Step[] {
 }
 
 function unquote(text: string, path: string): string {
-  try {
-    return JSON.parse(text) as string;
-  } catch {
-    throw new MaceKenError("MK_PATH_UNKNOWN", `${JSON.stringify(path)} has an invalid key: ${text}`);
-  }
+  const key = unlessThrown(SyntaxError, () => JSON.parse(text) as string);
+  if (key !== undefined) return key;
+  throw new MaceKenError("MK_PATH_UNKNOWN", `${JSON.stringify(path)} has an invalid key: ${text}`);
 }
 
 /** The keys of a Map that a step of a path may mean: a text, a number or a bigint. */
@@ -315,10 +298,9 @@ interface Frame {
  * `maxObjects`.
  */
 function measureChildren(
-  heap: KernelView["heap"],
+  { heap, maxObjects }: Measuring,
   roots: readonly object[],
   sizes: ReadonlyMap<object, Sized>,
-  maxObjects: number,
 ): boolean {
   const meter = new ImageMeter(heapToMeasure(heap));
   const seen = new Set<object>();

@@ -1,4 +1,5 @@
 /** Joins the pages of metrics of a node's parts into one, in which each series has the label `part`. */
+import { gauge } from "./metrics.ts";
 
 export interface PartPage {
   readonly part: number;
@@ -26,16 +27,16 @@ export function partsMetricsText(node: string, pages: readonly PartPage[]): stri
       else family.series.push(line.replace(/[{ ]/, (at) => (at === "{" ? `{part="${part}",` : `{part="${part}"} `)));
     }
   };
-  const gauge = (name: string, help: string, part: number, value: number): void =>
-    add(`# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name}{name="${node}"} ${value}`, part);
+  const addGauge = (name: string, help: string, part: number, value: number): void =>
+    add(gauge(name, help, [[`{name="${node}"}`, value]]), part);
   const processes = new Set<number | undefined>();
   for (const { part, isUp, text, pid, standbys } of pages) {
     const upHelp =
       "1 if this part of the node has answered. Each machine reports it for all parts, and all other metrics only for its own.";
-    gauge("maceken_part_up", upHelp, part, Number(isUp));
+    addGauge("part_up", upHelp, part, Number(isUp));
     if (text === undefined) continue;
     if (standbys !== undefined)
-      gauge("maceken_part_standbys", "Standbys that could take over this part at once.", part, standbys);
+      addGauge("part_standbys", "Standbys that could take over this part at once.", part, standbys);
     add(text, part, !processes.has(pid));
     processes.add(pid);
   }

@@ -1,6 +1,6 @@
 /** Describes a node's peers for operators: what waits for each, and whether it can be reached. */
-import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { Reach } from "../../kernel/kernel-view.ts";
+import type { KernelView, Reach } from "../../kernel/kernel-view.ts";
+import { indexOfPart, type NodePart } from "../../base/part.ts";
 
 export interface PeerReport {
   readonly name: string;
@@ -53,4 +53,23 @@ export function peerReport(kernel: KernelView, name: string, isRunning: boolean)
     ...(reach?.state === "unreachable" ? { since: new Date(reach.sinceMs).toISOString(), reason: reach.reason } : {}),
     ...(kernel.state.peerCalls?.get(name)?.question !== undefined && { comparesCalls: true }),
   };
+}
+
+/** Undefined for a node in one piece. */
+function partOfKernel(kernel: KernelView): NodePart | undefined {
+  const { name, part } = kernel.options;
+  const stored = kernel.hasState ? kernel.state.part : undefined;
+  if (part !== undefined || stored === undefined) return part;
+  const { index, count } = stored;
+  return { node: index === 0 ? name : name.slice(0, name.lastIndexOf(".")), index, count };
+}
+
+/** Distinguishes the parts of a node from its other peers, also in a log that is read without the node's options. */
+export function isOwnPart(kernel: KernelView, peer: string): boolean {
+  return indexOfPart(partOfKernel(kernel), peer) !== undefined;
+}
+
+/** Whether an operator should see a part among the peers, given how another part reaches it. */
+export function isInTrouble(state: string): boolean {
+  return state === "away" || state === "unreachable" || state === "refused";
 }

@@ -30,9 +30,9 @@ export interface PendingReport {
 }
 
 export function pendingOf(state: NodeState, max: number): PendingReport {
-  const suspended = suspendedOf(state, max);
+  const { calls, count } = suspendedCallReports(state, max);
   const { timers, ...others } = pendingInTables(state, max);
-  return { timers, ...(suspended.count === 0 ? {} : { suspended }), ...others };
+  return { timers, ...(count > 0 && { suspended: { count, first: calls.map(suspendedText) } }), ...others };
 }
 
 /** Leaves out the suspended calls, for which the services have to be searched. */
@@ -55,11 +55,6 @@ export function pendingInTables(state: NodeState, max: number): PendingReport {
     effects: firstOf(state.effects, max, ({ name, args }) => `${name}(${formatValueList(args)})`),
     deadLetters: countLetters(state),
   };
-}
-
-function suspendedOf(state: NodeState, max: number): FirstOf {
-  const { calls, count } = suspendedCallReports(state, 0, max);
-  return { count, first: calls.map(suspendedText) };
 }
 
 /** A call as an entry of `PendingReport`. */
@@ -85,36 +80,24 @@ function firstOf<T>(
 }
 
 /** A section for each list that is not empty. */
-export function printPending({
-  timers,
-  suspended,
-  waiting,
-  toItself,
-  deferred,
-  effects,
-  deadLetters,
-}: PendingReport): string {
-  const sections: [string, number, readonly string[]][] = [
-    [
-      "timers",
-      timers.count,
-      timers.first.map(
-        (timer) => `${timer.dueAt.replace("T", " ")}  ${timer.what}${timer.periodMs > 0 ? `, ${rhythmOf(timer)}` : ""}`,
-      ),
-    ],
-    ["suspended calls", suspended?.count ?? 0, suspended?.first ?? []],
-    ["waiting", waiting.count, waiting.first],
-    ["to itself", toItself.count, toItself.first],
-    ["deferred", deferred.count, deferred.first],
-    ["effects", effects.count, effects.first],
-    ["dead letters", deadLetters, deadLetters > 0 ? ["see `maceken dead ls`"] : []],
-  ];
-  return sections
-    .filter(([, count]) => count > 0)
-    .map(([title, count, rows]) => {
-      const more =
-        title !== "dead letters" && count > rows.length ? [`… ${(count - rows.length).toLocaleString("en")} more`] : [];
-      return `${title} (${count.toLocaleString("en")})\n${[...rows, ...more].map((row) => `  ${visibleLine(row)}\n`).join("")}`;
-    })
-    .join("");
+export function printPending({ timers, suspended, deadLetters, ...work }: PendingReport): string {
+  const section = (title: string, count: number, rows: readonly string[]): string => {
+    const lines = rows.map((row) => `  ${visibleLine(row)}\n`);
+    return count === 0 ? "" : `${title} (${count.toLocaleString("en")})\n${lines.join("")}`;
+  };
+  const list = (title: string, { count, first }: FirstOf = { count: 0, first: [] }): string => {
+    const more = count > first.length ? [`… ${(count - first.length).toLocaleString("en")} more`] : [];
+    return section(title, count, [...first, ...more]);
+  };
+  const timerText = (timer: TimerReport): string =>
+    `${timer.dueAt.replace("T", " ")}  ${timer.what}${timer.periodMs > 0 ? `, ${rhythmOf(timer)}` : ""}`;
+  return [
+    list("timers", { count: timers.count, first: timers.first.map(timerText) }),
+    list("suspended calls", suspended),
+    list("waiting", work.waiting),
+    list("to itself", work.toItself),
+    list("deferred", work.deferred),
+    list("effects", work.effects),
+    section("dead letters", deadLetters, ["see `maceken dead ls`"]),
+  ].join("");
 }

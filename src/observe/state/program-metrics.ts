@@ -48,8 +48,8 @@ export function programMetrics(
     missesSleepers = false;
     try {
       const value = read(services, counts);
-      if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
-        throw new Error("it returned no number");
+      const values: unknown[] = typeof value === "object" && value !== null ? Object.values(value) : [value];
+      if (values.some((each) => typeof each !== "number")) throw new Error("it returned no number");
       if (missesSleepers || (isElsewhere && Number.isNaN(value))) return [];
       return [[name, value]];
     } catch (error) {
@@ -96,10 +96,6 @@ function countsOf(state: NodeState, keys: KeyView): MetricCounts {
       return keys.countRows(list);
     },
   };
-}
-
-function isNumber(value: unknown): boolean {
-  return typeof value === "number";
 }
 
 /**

@@ -12,7 +12,7 @@ const maxSleepers = 100_000;
 
 /** Undefined if no job remains. Call it when no handler is suspended. */
 export function remainingJobsNote({ state, keys }: KernelView): Note | undefined {
-  const awake = suspendedCallReports(state, 0, maxNamed);
+  const awake = suspendedCallReports(state, maxNamed);
   const jobs: SuspendedCallReport<number | string>[] = [...awake.calls];
   const hasFunctions = keys.asleep.mayHaveWork(callSorts);
   for (const key of firstKeys(keys.asleep.after(""), hasFunctions ? maxSleepers : 0)) {

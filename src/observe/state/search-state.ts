@@ -109,11 +109,8 @@ function pathOf(visit: Visit): string {
   return steps.reverse().join("");
 }
 
-function formatObject(object: object): string | undefined {
-  return isInternal(object) ? `[${classNameOf(object)}]` : undefined;
-}
-
 function shortly(value: unknown): string {
+  const formatObject = (object: object) => (isInternal(object) ? `[${classNameOf(object)}]` : undefined);
   const text = printView(viewOf(value, { ...brief, items: 10, formatObject }), "", Infinity);
   return text.length > 200 ? `${text.slice(0, 200)}…` : text;
 }

@@ -12,10 +12,9 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { callTitle, type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
-import { firstItems } from "../../base/first-items.ts";
+import { firstItems, takeFirst } from "../../base/first-items.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 import { oldestWaitAt, presentWaits } from "./waits.ts";
-import { takeFirst } from "../../base/first-items.ts";
 
 export interface SuspendedFunctionReport {
   /** `Bank.transfer` */
@@ -49,29 +48,18 @@ export interface SuspendedCallReport<Id = number> {
   readonly functions: readonly SuspendedFunctionReport[];
 }
 
-export interface SuspendedCallReports {
-  /** In the order of their IDs. */
-  readonly calls: readonly SuspendedCallReport[];
-  /** How many calls come after the requested ID, whether listed here or not. */
-  readonly count: number;
-  /** Whether more calls follow the last one listed. */
-  readonly more: boolean;
-}
-
 /** At most this many functions of one call, and things it waits for, are listed. */
 const maxPerCall = 20;
 const maxNamedOperands = 3;
 
-/** The first `max` suspended calls with an ID greater than `after`. */
-export function suspendedCallReports(state: NodeState, after: number, max: number): SuspendedCallReports {
-  const calls = waitingCalls(state);
-  const byId = (a: WaitingCall, b: WaitingCall): number => idOf(a.promise) - idOf(b.promise);
-  const { first, count } = firstItems(calls, max, byId, ({ promise }) => idOf(promise) > after);
-  return { calls: first.map((call) => suspendedCallReport(call, state)), count, more: count > max };
+/** How many calls are suspended, and the first `max` in the order of their IDs. */
+export function suspendedCallReports(state: NodeState, max: number): { calls: SuspendedCallReport[]; count: number } {
+  const { first, count } = firstItems(waitingCalls(state), max, (a, b) => idOf(a.promise) - idOf(b.promise));
+  return { calls: first.map((call) => suspendedCallReport(call, state)), count };
 }
 
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {
-  const frames = firstFew(framesBelow(promise));
+  const frames = takeFirst(framesBelow(promise), maxPerCall);
   const join = largeJoinOf(promise, frames);
   const owner = call === undefined && state.keyed !== undefined ? serviceOfCall(state, promise) : undefined;
   const service = owner && nameOfService(state, owner);
@@ -82,17 +70,13 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
     ...(service !== undefined && { service }),
     since: timeText(call?.since),
     waitingSince: timeText(oldestWaitAt(waits)),
-    waitsFor: firstFew(new Set(waits.map(({ text }) => text))),
-    waits: firstFew(waits).map(({ text, at }) => ({ for: text, since: timeText(at) })),
+    waitsFor: [...new Set(waits.map(({ text }) => text))].slice(0, maxPerCall),
+    waits: waits.slice(0, maxPerCall).map(({ text, at }) => ({ for: text, since: timeText(at) })),
     ...(join !== undefined && { join }),
     functions: frames.map((frame) => {
       const { title, file, line, locals } = describeFrame(frame);
-      return {
-        function: title,
-        file,
-        line,
-        locals: Object.fromEntries(Object.entries(locals).map(([name, value]) => [name, formatValue(value)])),
-      };
+      const texts = Object.entries(locals).map(([name, value]) => [name, formatValue(value)]);
+      return { function: title, file, line, locals: Object.fromEntries(texts) };
     }),
   };
 }
@@ -109,21 +93,15 @@ function largeJoinOf(promise: DurablePromise, frames: readonly CallFrame[]): Joi
   return undefined;
 }
 
-function firstFew<T>(items: Iterable<T>): T[] {
-  return takeFirst(items, maxPerCall);
+/** `waits for reply of north/depot.move`, or `waits until …`. */
+export function formatWaits({ waitsFor, join }: Pick<SuspendedCallReport, "waitsFor" | "join">): string {
+  const sources = waitText(waitsFor, join);
+  return sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;
 }
 
 /** `12  bank.transfer, since …, waits for reply of north/depot.move`, and a line for each function. */
-export function suspendedCallText({
-  id,
-  what,
-  service,
-  since,
-  waitingSince = null,
-  waitsFor,
-  join,
-  functions,
-}: SuspendedCallReport<number | string>): string {
+export function suspendedCallText(call: SuspendedCallReport<number | string>): string {
+  const { id, what, service, since, waitingSince = null, functions } = call;
   const lines = functions.map(({ function: title, file, line, locals }) => {
     const location = file === "" ? "" : ` (${file}:${line})`;
     const values = Object.entries(locals)
@@ -131,9 +109,7 @@ export function suspendedCallText({
       .join(" ");
     return `    at ${title}${location}${values === "" ? "" : `  ${values}`}`;
   });
-  const sources = waitText(waitsFor, join);
-  const waits = sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;
   const later = waitingSince === null || waitingSince === since ? "" : ` (since ${waitingSince})`;
-  const head = `${id}  ${callTitle(what, service)}${since === null ? "" : `, since ${since}`}, ${waits}${later}`;
+  const head = `${id}  ${callTitle(what, service)}${since === null ? "" : `, since ${since}`}, ${formatWaits(call)}${later}`;
   return [head, ...lines].map((line) => `${visibleLine(line)}\n`).join("");
 }

@@ -35,16 +35,9 @@ export interface TimerReports {
 }
 
 /** How many timers there are, and the first `max` in the order in which they are due. */
-export function soonestTimers(
-  state: NodeState,
-  max: number,
-): { readonly count: number; readonly first: readonly TimerReport[] } {
-  const { first, count } = firstItems(
-    state.timers.values(),
-    max,
-    (a, b) => a.dueAt - b.dueAt || a.id - b.id,
-    isOfProgram,
-  );
+export function soonestTimers(state: NodeState, max: number): { count: number; first: readonly TimerReport[] } {
+  const ofProgram = state.timers.values().filter(isOfProgram);
+  const { first, count } = firstItems(ofProgram, max, (a, b) => a.dueAt - b.dueAt || a.id - b.id);
   return { count, first: first.map((timer) => timerReport(timer, state)) };
 }
 
@@ -74,12 +67,8 @@ export function timerReport(timer: TimerState, state: NodeState): TimerReport {
 }
 
 /** `every 90 s`, or `0 2 * * * in Europe/Berlin`; empty for a timer that fires once. */
-export function rhythmOf({
-  periodMs,
-  cron,
-  months,
-  timeZone,
-}: Pick<TimerReport, "periodMs" | "cron" | "months" | "timeZone">): string {
+export function rhythmOf(timer: Pick<TimerReport, "periodMs" | "cron" | "months" | "timeZone">): string {
+  const { periodMs, cron, months, timeZone } = timer;
   if (months !== undefined) return `every ${months === 1 ? "month" : `${months} months`} in ${timeZone}`;
   if (cron !== undefined) return `${cron} in ${timeZone}`;
   return periodMs === 0 ? "" : `every ${exactSpan(periodMs)}`;

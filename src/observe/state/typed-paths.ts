@@ -2,7 +2,7 @@
  * Reads the path that an operator gives to any command: a kind (`tickets`), a key with the keys below it (`orgs/acme`), or
  * the keys of one kind below an owner (`orgs/acme/tickets`).
  */
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, unlessThrown } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
 import { didYouMean, nearestName } from "../../base/near-names.ts";
 import { pathOfName, topOfName } from "../../base/service-key.ts";
@@ -56,14 +56,14 @@ export function pathRemedy(kinds: Kinds, typed: string): string {
   return `${known} Write a parameter that contains a slash in quotes, as in '${kind.owner?.name ?? first}/"a/b"'.`;
 }
 
-/** Like `selectKeys`, for a text that may also be a named service or a key without a kind. It returns the error. */
-export function trySelectKeys(kinds: Kinds, typed: string): Selection | MaceKenError {
-  try {
-    return selectKeys(kinds, typed);
-  } catch (error) {
-    if (error instanceof MaceKenError) return error;
-    throw error;
-  }
+/** Like `selectKeys`, for a text that may also be a named service or a key without a kind. Undefined if it selects no keys. */
+export function trySelectKeys(kinds: Kinds, typed: string): Selection | undefined {
+  return unlessThrown(MaceKenError, () => selectKeys(kinds, typed));
+}
+
+/** Whether a named service or a key has this stored name. */
+export function hasService({ state, keys }: Pick<KernelView, "state" | "keys">, name: string): boolean {
+  return state.services.has(name) || keys.has(name);
 }
 
 /** Returns a test for stored names. The text may also be a named service, a key without a kind, or the path of a kind as declared. */
@@ -72,7 +72,7 @@ export function pathMatcher(kinds: Kinds, typed: string): (name: string) => bool
   const owners = storedOwnersOf(typed, kinds);
   const selection = trySelectKeys(kinds, typed);
   // A word in quotes is a key, even if a kind has that name.
-  const ranges = selection instanceof MaceKenError || typed.startsWith('"') ? [] : selection.ranges;
+  const ranges = selection === undefined || typed.startsWith('"') ? [] : selection.ranges;
   return (name) => {
     if (name === own || owners.includes(topOfName(name))) return true;
     const kind = kinds.kindOf(name);
@@ -86,13 +86,14 @@ export function isKindName({ keys }: KernelView, typed: string): boolean {
 }
 
 /** Says why the text names nothing in this node or part. Undefined if it names a kind, or a service or key that exists. */
-export async function pathProblem({ state, keys }: KernelView, typed: string, scan: Scan): Promise<string | undefined> {
+export async function pathProblem(kernel: KernelView, typed: string, scan: Scan): Promise<string | undefined> {
+  const { keys } = kernel;
   const { kinds } = keys;
-  const exists = (name: string): boolean => state.services.has(name) || keys.has(name);
+  const exists = (name: string): boolean => hasService(kernel, name);
   if (storedNamesOf(typed, kinds).some(exists) || [...kinds.all.values()].some(({ path }) => path === typed))
     return undefined;
   const selection = trySelectKeys(kinds, typed);
-  const isInvalid = selection instanceof MaceKenError;
+  const isInvalid = selection === undefined;
   if (!isInvalid && selection.name === undefined && (selection.owner === undefined || exists(selection.owner)))
     return undefined;
   if (!isInvalid && (await keys.names({ ...selection, limit: 1 }, scan)).items.length > 0) return undefined;

@@ -68,11 +68,6 @@ function waitForTimer({ at }: DurablePromise, { id, dueAt }: TimerState, { timer
 }
 
 function waitForOperator(id: number, at: number | undefined): PresentWait {
-  return {
-    kind: "operator",
-    name: "operator",
-    id,
-    text: "an operator, because it has failed (see maceken dead ls)",
-    at,
-  };
+  const text = "an operator, because it has failed (see maceken dead ls)";
+  return { kind: "operator", name: "operator", id, text, at };
 }

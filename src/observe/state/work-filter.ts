@@ -78,7 +78,10 @@ export class WorkMatcher {
   /** It reads no sleeping key, because the stub of a letter says enough. */
   matchesLetter(letter: DeadLetter, state: NodeState): boolean {
     const { service, method, code } = this.#filter;
-    if (code !== undefined && !codesOfLetter(letter).includes(code)) return false;
+    // An error's text begins with a word such as `TypeError` or `MK_PEER_LOST`.
+    const isOfCode =
+      code === undefined || code === letter.code || code === /^\w+(?=:|$)/.exec(firstLine(letter.error))?.[0];
+    if (!isOfCode) return false;
     if (method !== undefined && !this.#matchesMethod(titleOfLetter(letter))) return false;
     return service === undefined || this.matchesService(serviceOfLetter(letter, state));
   }
@@ -112,9 +115,4 @@ function titleOfLetter(letter: DeadLetter): string {
   if (kind === "undelivered") return describePayload(input.payload).method ?? "";
   if (kind === "endedCall" && input.what === unawaited) return input.waited?.title ?? "";
   return unawaitedEffectOf(letter)?.name ?? summarizeLetter(letter).what ?? "";
-}
-
-/** The stored code, and the word with which the error's text begins, such as `TypeError` or `MK_PEER_LOST`. */
-function codesOfLetter({ code, error }: DeadLetter): (string | undefined)[] {
-  return [code, /^\w+(?=:|$)/.exec(firstLine(error))?.[0]];
 }

@@ -356,7 +356,7 @@ it("a time limit that expires during the clean-up ends the wait with MK_CANCELLE
 
 it("a call is listed once while its functions clean up", () => {
   for (const kind of joinKinds) {
-    const { calls } = suspendedCallReports(stopped("direct", kind).kernel.state, 0, 10);
+    const { calls } = suspendedCallReports(stopped("direct", kind).kernel.state, 10);
     const functions = calls.map((call) => call.functions.map((each) => each.function));
     assert.deepEqual(functions, [["Crew.watch", "Crew.direct", "Crew.work", "Crew.rest"]]);
   }
