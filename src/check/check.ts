@@ -20,31 +20,7 @@ export type { WalkOptions } from "./search/walk-options.ts";
 export type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-plan.ts";
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
-export { closure } from "../sim/world/closure.ts";
-export { CallHistory, type SequentialModel, type TimedCall } from "../sim/world/linearizability.ts";
-export {
-  always,
-  call,
-  eventually,
-  eventuallyAlways,
-  everyStep,
-  leadsTo,
-  linearizable,
-  sometimes,
-  world,
-  WorldDefinition,
-  type AnyProperty,
-  type Calls,
-  type ClientCall,
-  type ClientProgram,
-  type KindCalls,
-  type MessageView,
-  type NodeDeclaration,
-  type Predicate,
-  type Property,
-  type WorldOptions,
-  type WorldView,
-} from "../sim/world/world-definition.ts";
+export * from "../sim/world/declarations.ts";
 import { type OptionTypes, validateOptions } from "../base/options.ts";
 
 /**

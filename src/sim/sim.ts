@@ -2,31 +2,7 @@
  * `maceken/sim`, the simulator: you declare a world, and it is simulated on virtual time, with faults of every
  * kind, and with the code that runs in production. The same seed gives the same run again.
  */
-export {
-  always,
-  call,
-  eventually,
-  eventuallyAlways,
-  everyStep,
-  leadsTo,
-  linearizable,
-  sometimes,
-  world,
-  WorldDefinition,
-  type AnyProperty,
-  type Calls,
-  type ClientCall,
-  type ClientProgram,
-  type KindCalls,
-  type MessageView,
-  type NodeDeclaration,
-  type Predicate,
-  type Property,
-  type WorldOptions,
-  type WorldView,
-} from "./world/world-definition.ts";
-export { closure } from "./world/closure.ts";
-export { CallHistory, type SequentialModel, type TimedCall } from "./world/linearizability.ts";
+export * from "./world/declarations.ts";
 export { maskedFaults, unmaskedFaults, type FaultKind, type PlannedFault } from "./faults/fault-plan.ts";
 export {
   simulate,

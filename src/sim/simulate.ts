@@ -19,7 +19,8 @@ import {
 import { FailedCalls, type FailedMessage } from "./judges/failed-calls.ts";
 import type { Violation } from "./judges/violation.ts";
 import type { TraceLine } from "./time/timeline.ts";
-import { World, type Seen, type WorldOptions } from "./world.ts";
+import type { Seen } from "./judges/invariants.ts";
+import { World, type WorldOptions } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
@@ -261,8 +262,7 @@ export async function simulate(
     last = resultOfRun(world);
     figures = figuresAfter(figures, world, performance.now() - begunMs);
     onProgress?.(figures);
-    if (world.violation !== undefined)
-      violation = await explain(definition, seed, options, world.violation, world.isLivelock);
+    if (world.violation !== undefined) violation = await explain(definition, seed, options, world);
     if (violation !== undefined || signal?.aborted === true) break;
     await new Promise((resolve) => setImmediate(resolve));
   }
@@ -378,14 +378,13 @@ async function explain(
   definition: WorldDefinition,
   seed: number,
   options: InternalOptions<DurationLike>,
-  found: Violation,
-  isLivelock: boolean,
+  { violation: found, isLivelock }: World,
 ): Promise<SimulationViolation> {
   let plan = planOf(definition, seed, options);
   if (options.shrink !== false && !isLivelock)
     plan = await shrink(
       plan,
-      async (smaller) => (await runSeed(definition, seed, options, smaller)).violation?.property === found.property,
+      async (smaller) => (await runSeed(definition, seed, options, smaller)).violation?.property === found!.property,
     );
   const trace: TraceLine[] = [];
   const run = await runSeed(definition, seed, options, plan, {
@@ -394,7 +393,7 @@ async function explain(
     },
   });
   return {
-    ...(run.violation ?? found),
+    ...(run.violation ?? found!),
     seed,
     faults: plan.faults.map(formatFault),
     calls: Object.fromEntries(run.clients.map((client) => [client.name, client.made])),

@@ -16,6 +16,7 @@ import { ChosenOutcomes } from "../sim/world/chosen-outcomes.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
+import type { Progress } from "./progress.ts";
 import { startStallTimer } from "./stall-timer.ts";
 
 /** The fakes of a node, by effect. */
@@ -23,35 +24,30 @@ export type NodeFakes = Readonly<Record<string, Fake | readonly unknown[] | unde
 
 type Fake = (...args: readonly unknown[]) => unknown;
 
+/** What fakes need of their system. */
 export interface FakePorts {
-  readonly node: string;
   readonly timeline: Timeline;
-  /** Call it when something has happened outside of the timeline, such as a promise settling. */
-  wake(): void;
-  /** Lets settled promises run their callbacks before the next simulated event (progress.ts). */
-  yield(): void;
-  fail(error: unknown): void;
+  readonly progress: Pick<Progress, "wake" | "yield" | "fail">;
   /** How long the system waits for a fake, in real time. Undefined for a second. */
-  readonly maxWaitMs: number | undefined;
-  /**
-   * The outcomes that a world (a declared model, sim/world/) gives to an effect without a fake, one of which is chosen.
-   * Undefined without a world.
-   */
-  readonly outcomesOf: WorldDefinition["outcomesOf"] | undefined;
+  readonly maxFakeWaitMs: number | undefined;
+  /** The declared model (sim/world/), if the test was started with one. It gives the outcomes of effects without a fake. */
+  readonly world: WorldDefinition | undefined;
 }
 
 export class FakedEffects {
+  readonly #node: string;
   readonly #ports: FakePorts;
   readonly #fakes: NodeFakes;
   readonly #runners = new WeakMap<SimulatedProcess, OutsideEffects>();
-  /** The running fakes that the system still waits for. After `maxWaitMs`, a fake moves to `hanging`. */
+  /** The running fakes that the system still waits for. After `maxFakeWaitMs`, a fake moves to `hanging`. */
   readonly #busy = new Set<object>();
   /** The effects whose fakes have not answered for long. */
   readonly hanging = new Map<object, string>();
   #effects: Outside = {};
-  readonly #chosen = new ChosenOutcomes((count) => this.#ports.timeline.choices.choose(count, "effect"));
+  readonly #chosen = new ChosenOutcomes();
 
-  constructor(fakes: NodeFakes, ports: FakePorts) {
+  constructor(node: string, fakes: NodeFakes, ports: FakePorts) {
+    this.#node = node;
     this.#fakes = fakes;
     this.#ports = ports;
   }
@@ -73,7 +69,7 @@ export class FakedEffects {
 
   /** Whether a world gives the outcomes of this effect, which then has neither tries nor limits. */
   #isOfWorld(name: string): boolean {
-    return this.#ports.outcomesOf !== undefined && this.#fakes[name] === undefined;
+    return this.#ports.world !== undefined && this.#fakes[name] === undefined;
   }
 
   #fakeOf(name: string, yields: boolean): Outside[string] {
@@ -82,8 +78,8 @@ export class FakedEffects {
       if (yields && Array.isArray(fake)) return this.#watchValues(name, () => fake);
       if (yields && typeof fake === "function") return this.#watchValues(name, () => fake.call(context, ...args));
       if (typeof fake === "function") return this.#watch(name, () => fake.call(context, ...args));
-      const { node, fail } = this.#ports;
-      fail(
+      const node = this.#node;
+      this.#ports.progress.fail(
         new MaceKenError("MK_EFFECT_UNKNOWN", `${node} runs the effect ${name}, and the test has no fake for it`, {
           remedy: `Write startSystem(apps, { effects: { ${node}: { ${name}: (…) => … } } }).`,
         }),
@@ -114,46 +110,44 @@ export class FakedEffects {
     const timer = startStallTimer(() => {
       this.#busy.delete(work);
       this.hanging.set(work, name);
-      this.#ports.wake();
-    }, this.#ports.maxWaitMs);
+      this.#ports.progress.wake();
+    }, this.#ports.maxFakeWaitMs);
     try {
       return await run();
     } finally {
       clearTimeout(timer);
       this.#busy.delete(work);
       this.hanging.delete(work);
-      this.#ports.wake();
+      this.#ports.progress.wake();
     }
   }
 
   run(process: SimulatedProcess, request: EffectRequest): void {
-    const { key, name, args, position } = request;
-    const { outcomesOf, fail } = this.#ports;
-    if (this.#isOfWorld(name)) {
+    if (this.#isOfWorld(request.name)) {
       try {
-        const outcome = this.#chosen.of(key, name, position, (context) => outcomesOf!(name, args, context));
-        return this.#send(process, { kind: "effectDone", key, outcome });
+        const outcome = this.#chosen.of(request, this.#ports.world!, this.#ports.timeline.choices);
+        return this.#send(process, { kind: "effectDone", key: request.key, outcome });
       } catch (error) {
-        return fail(error);
+        return this.#ports.progress.fail(error);
       }
     }
     this.#runners.getOrInsertComputed(process, () => this.#runnerOf(process)).run(request);
-    this.#ports.yield();
+    this.#ports.progress.yield();
   }
 
   #send(process: SimulatedProcess, input: EffectInput): void {
     this.#ports.timeline.after(0, process, () => process.driver!.step(input, true));
-    this.#ports.wake();
+    this.#ports.progress.wake();
   }
 
   ask(process: SimulatedProcess, key: string, position: NonNullable<EffectRequest["position"]>): void {
     this.#runners.get(process)?.ask(key, position);
-    this.#ports.yield();
+    this.#ports.progress.yield();
   }
 
   abandon(process: SimulatedProcess, key: string): void {
     this.#runners.get(process)?.abandon(key);
-    this.#ports.yield();
+    this.#ports.progress.yield();
   }
 
   ended(process: SimulatedProcess): void {
@@ -161,13 +155,13 @@ export class FakedEffects {
   }
 
   #runnerOf(process: SimulatedProcess): OutsideEffects {
-    const { timeline, yield: yieldNow } = this.#ports;
+    const { timeline, progress } = this.#ports;
     const send = (input: EffectInput): void => this.#send(process, input);
     const timers: EffectTimers = {
       after: (ms, action) =>
         timeline.after(ms, process, () => {
           action();
-          yieldNow();
+          progress.yield();
         }),
       cancel: (timer) => {
         if (timer !== undefined) (timer as { cancelled: boolean }).cancelled = true;

@@ -7,7 +7,6 @@ import { span } from "../base/span.ts";
 import { sharedClockNs } from "../base/timers-node.ts";
 import { BusyHandlers, livelockRemedy } from "../sim/judges/busy-handlers.ts";
 import { TurnLimit } from "../sim/judges/turn-limit.ts";
-import type { TappedTurn } from "../sim/machines/kernel-tap.ts";
 import { handlerOf, type TurnInput } from "../turn/contract/turn-input.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 
@@ -19,7 +18,8 @@ const minTurns = 500;
 const minRounds = 20;
 
 export class LivelockWatch {
-  readonly #limit: TurnLimit;
+  /** It has to be told of each turn that was committed. */
+  readonly limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #mayWarn: boolean;
   /** The turns, their handlers and the time since the test last continued. */
@@ -32,7 +32,7 @@ export class LivelockWatch {
 
   /** A test that gives a limit expects long work, and gets no notice. `states`: returns the states of all running nodes. Errors: MK_USAGE. */
   constructor(maxTurnsInARow: number | undefined, states: () => readonly NodeState[]) {
-    this.#limit = new TurnLimit(maxTurnsInARow, states);
+    this.limit = new TurnLimit(maxTurnsInARow, states);
     this.#mayWarn = maxTurnsInARow === undefined;
   }
 
@@ -57,17 +57,12 @@ export class LivelockWatch {
     if (isCall || nowMs !== this.#atMs) this.#inARow = 0;
     this.#atMs = nowMs;
     if (this.#mayWarn) this.#noticeLongWait(`${node}/${handler}`, nowMs);
-    if (!this.#limit.isLivelock(++this.#inARow, input, state)) return undefined;
+    if (!this.limit.isLivelock(++this.#inARow, input, state)) return undefined;
     return new MaceKenError(
       "MK_TIMED_OUT",
       `a livelock: the system has not come to rest after ${this.#inARow - 1} turns in which no time has passed. These handlers go round: ${this.#handlers.words}`,
       { remedy: livelockRemedy },
     );
-  }
-
-  /** Call it after each turn that was committed. */
-  ran(turn: TappedTurn): void {
-    this.#limit.ran(turn);
   }
 
   #noticeLongWait(handler: string, nowMs: number): void {

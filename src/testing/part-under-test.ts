@@ -19,13 +19,12 @@ import type { Consumed } from "../sim/machines/kernel-tap.ts";
 import { type MachinePorts, SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { SimulatedNetwork } from "../sim/machines/simulated-network.ts";
 import { dataPath, type SimulatedProcess } from "../sim/machines/simulated-process.ts";
-import type { Timeline } from "../sim/time/timeline.ts";
 import type { Member } from "../sim/world/members.ts";
-import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
+import { noHandlerThrows } from "../sim/world/world-definition.ts";
 import { handlerOf } from "../turn/contract/turn-input.ts";
 import { Routes } from "../turn/current/routes.ts";
 import { readPayload } from "../turn/state/payload.ts";
-import { FakedEffects, type NodeFakes } from "./faked-effects.ts";
+import { FakedEffects, type FakePorts, type NodeFakes } from "./faked-effects.ts";
 import type { LivelockWatch } from "./livelock-watch.ts";
 import { OutsideCalls } from "./outside-calls.ts";
 import type { Progress } from "./progress.ts";
@@ -49,17 +48,13 @@ export interface PartSettings {
 /** For the project's own tests: returns the settings that replace those of a machine, such as its limits. */
 export type MachineOverrides = (ports: MachinePorts) => Partial<MachinePorts>;
 
-export interface SystemPorts {
-  readonly timeline: Timeline;
+export interface SystemPorts extends FakePorts {
   readonly network: SimulatedNetwork;
   readonly progress: Progress;
   readonly sent: SentMessages;
   isFakeBusy(): boolean;
-  readonly maxFakeWaitMs: number | undefined;
   readonly thrown: ThrownErrors;
   readonly livelocks: LivelockWatch;
-  /** The declared model (sim/world/), if the test was started with one instead of with apps. */
-  readonly world: WorldDefinition | undefined;
   /** Called after each turn. */
   settled(): void;
   readonly overrides: MachineOverrides | undefined;
@@ -107,16 +102,8 @@ export class PartUnderTest {
     this.label = part === undefined ? node : `part ${part.index} of ${node}`;
     this.#settings = settings;
     this.#system = system;
-    const { timeline, network, progress, sent, world } = system;
-    this.effects = new FakedEffects(fakes, {
-      node,
-      timeline,
-      wake: () => progress.wake(),
-      yield: () => progress.yield(),
-      fail: (error) => progress.fail(error),
-      maxWaitMs: system.maxFakeWaitMs,
-      outcomesOf: world && ((effect, args, context) => world.outcomesOf(effect, args, context)),
-    });
+    const { timeline, network, progress, sent, world, livelocks } = system;
+    this.effects = new FakedEffects(node, fakes, system);
     this.#given = app;
     this.#app = this.effects.appWithFakes(app);
     const self = this;
@@ -154,21 +141,16 @@ export class PartUnderTest {
         },
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, { kind }, { turnNumber }) => {
-          if (kind === "system" && machine.kernel!.view.state.sorted !== undefined) return;
+          const { state } = machine.kernel!.view;
+          if (kind === "system" && state.sorted !== undefined) return;
           sent.begins(member, turnNumber, input);
-          if (kind === "call" && !system.isFakeBusy()) system.livelocks.testHasCalled();
-          const livelock = system.livelocks.begins(
-            node,
-            input,
-            machine.kernel!.view.state,
-            kind === "call",
-            progress.nowMs,
-          );
+          if (kind === "call" && !system.isFakeBusy()) livelocks.testHasCalled();
+          const livelock = livelocks.begins(node, input, state, kind === "call", progress.nowMs);
           if (livelock !== undefined) progress.fail(livelock);
         },
         ran: (turn) => {
           const { clock, consumed, outputs } = turn;
-          system.livelocks.ran(turn);
+          livelocks.limit.ran(turn);
           if (!this.#isForwarded(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.view.state);
         },
         acknowledged() {},

@@ -33,14 +33,15 @@ export async function productionData(
 ): Promise<Map<string, ProductionData>> {
   const stored = readParts(path)?.count ?? 1;
   const data = new Map<string, ProductionData>();
-  for (let index = 0; index < stored; index++) {
+  const directories = stored === 1 ? [path] : Array.from({ length: stored }, (_, index) => partDirectory(path, index));
+  for (const [index, directory] of directories.entries()) {
     const name = nameOfPart(node, index);
-    data.set(name, await readData(stored === 1 ? path : partDirectory(path, index), `${name}-restored`));
+    data.set(name, await readData(directory, `${name}-restored`));
   }
   if (stored > 1)
     assertOneMoment(
       node,
-      Array.from({ length: stored }, (_, index) => readDirectory(partDirectory(path, index)).kernel.view),
+      directories.map((directory) => readDirectory(directory).kernel.view),
     );
   if (parts === undefined || parts === stored) return data;
   const divide = parts > stored ? `, or divide a backup first: \`maceken restore BACKUP TARGET --parts ${parts}\`` : "";

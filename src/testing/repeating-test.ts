@@ -12,7 +12,6 @@ import { askedName } from "../sim/world/keys-of-kinds.ts";
 import { type Member, membersOf } from "../sim/world/members.ts";
 import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { systemOf, type SystemUnderTest } from "./system-under-test.ts";
-import { valueInCode } from "./value-in-code.ts";
 import { RuleBroken } from "./watched-world.ts";
 
 interface Step {
@@ -60,6 +59,7 @@ test(${title}, async () => {
   return `import { test } from "node:test";
 import { startSystem } from "maceken/testing";
 import world from ${world};
+import { temporalInCode } from "../codec/temporal.ts";
 
 test(${title}, async () => {
   await using system = await startSystem(world, { seed: ${found.seed} });
@@ -237,4 +237,34 @@ function pauseBefore(steps: readonly Step[], at: number): string[] {
 /** The time from the last step to some time after the violation. */
 function lastPauseOf({ atMs }: SimulationViolation, steps: readonly Step[]): `${number} s` {
   return `${Math.ceil(Math.max(0, atMs - (steps.at(-1)?.atMs ?? 0)) / 1_000) + 1} s`;
+}
+
+const identifier = /^[A-Za-z_$][\w$]*$/;
+
+/** TypeScript that makes the value again. Undefined for what needs more than one expression without imports, such as a ref or an object of a class. */
+export function valueInCode(value: unknown): string | undefined {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
+  if (typeof value !== "object" || value === null)
+    return typeof value === "symbol" || typeof value === "function" ? undefined : String(value);
+  if (Array.isArray(value)) return joinAll(value, (texts) => `[${texts.join(", ")}]`);
+  if (value instanceof Map || value instanceof Set) {
+    const kind = value instanceof Map ? "Map" : "Set";
+    return joinAll([...value], (texts) => `new ${kind}([${texts.join(", ")}])`);
+  }
+  if (value instanceof Date) return `new Date(${value.getTime()})`;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return temporalInCode(value);
+  const entries = Object.entries(value);
+  const names = entries.map(([name]) => (identifier.test(name) ? name : JSON.stringify(name)));
+  return joinAll(
+    entries.map(([, each]) => each),
+    (texts) => (texts.length === 0 ? "{}" : `{ ${texts.map((text, at) => `${names[at]}: ${text}`).join(", ")} }`),
+  );
+}
+
+/** Undefined if one of the values cannot be written. */
+function joinAll(values: readonly unknown[], join: (texts: readonly string[]) => string): string | undefined {
+  const texts = values.map(valueInCode);
+  return texts.includes(undefined) ? undefined : join(texts as string[]);
 }

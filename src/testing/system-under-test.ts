@@ -35,8 +35,9 @@ import { Progress } from "./progress.ts";
 import { SentMessages } from "./sent-messages.ts";
 import type { CrashOptions, FailedWork } from "./system-types.ts";
 import { ThrownErrors } from "./thrown-errors.ts";
-import { WatchedWorld } from "./watched-world.ts";
-import { type Next, whatIsNext } from "./what-is-next.ts";
+import { checkAlwaysProperties } from "./watched-world.ts";
+import { LiveView } from "../sim/judges/live-view.ts";
+import { whatIsNext } from "./what-is-next.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
 import type { CallOptions } from "../service/node-client.ts";
 
@@ -121,18 +122,11 @@ export class SystemUnderTest {
       isAwaited,
       giveUp: (failure) => this.#giveUp(failure),
       testGoesOn: () => livelocks.testGoesOn(),
-      next: () => this.#next(),
+      next: () => whatIsNext(parts, this.now()),
     });
     this.#progress = progress;
-    const network = new SimulatedNetwork(
-      timeline,
-      [...members.keys()],
-      {
-        latencyMs: moment.way,
-        jitterMs: moment.way,
-      },
-      innerParts(members),
-    );
+    const link = { latencyMs: moment.way, jitterMs: moment.way };
+    const network = new SimulatedNetwork(timeline, [...members.keys()], link, innerParts(members));
     this.#network = network;
     network.resendMs = 0;
     network.doDialsWait = true;
@@ -141,7 +135,7 @@ export class SystemUnderTest {
     const keys = new Map(Array.from(data, ([name, { key }]) => [name, key]));
     network.keyOf = (name) => keyOf(name, keys, parts);
     const machines = new Map<string, SimulatedMachine>();
-    const world = definition && new WatchedWorld(definition, apps, machines, isAwaited);
+    const view = definition && new LiveView(definition, machines, [], isAwaited, apps);
     const ports: SystemPorts = {
       timeline,
       network,
@@ -155,7 +149,7 @@ export class SystemUnderTest {
       overrides,
       settled() {
         try {
-          world?.checkNow();
+          if (view !== undefined) checkAlwaysProperties(definition!, view);
         } catch (error) {
           progress.fail(error);
         }
@@ -215,24 +209,17 @@ export class SystemUnderTest {
     return node;
   }
 
-  #next(): Next {
-    return whatIsNext(this.#parts, this.now());
-  }
-
   #giveUp(failure: Error | undefined): void {
     for (const { calls, node } of this.#parts.values()) {
       if (failure !== undefined && !calls.isEmpty) this.#progress.isFailureReported = true;
       calls.giveUp((what) => {
         if (failure !== undefined) return failure;
-        const { words, remedy = "Let time pass before you await the answer: `await system.advance(…)`." } =
-          this.#next();
-        return new MaceKenError(
-          "MK_TIMED_OUT",
-          `${formatTarget(`${node}/${what}`)} has no answer while time stands still${words}`,
-          {
-            remedy,
-          },
+        const { words, remedy = "Let time pass before you await the answer: `await system.advance(…)`." } = whatIsNext(
+          this.#parts,
+          this.now(),
         );
+        const call = formatTarget(`${node}/${what}`);
+        return new MaceKenError("MK_TIMED_OUT", `${call} has no answer while time stands still${words}`, { remedy });
       });
     }
   }
@@ -369,11 +356,8 @@ export class SystemUnderTest {
     const node = this.#audited(this.#node(name));
     const definition = validateApp(app, name);
     await loadRetired(definition);
-    validateParts(
-      new Map([
-        [name, { app: definition, dials: undefined, parts: node.parts.length === 1 ? undefined : node.parts.length }],
-      ]),
-    );
+    const parts = node.parts.length === 1 ? undefined : node.parts.length;
+    validateParts(new Map([[name, { app: definition, dials: undefined, parts }]]));
     await node.upgrade(definition);
     return this;
   }
@@ -388,14 +372,10 @@ export class SystemUnderTest {
       throw new MaceKenError("MK_USAGE", "`restore` takes a backup that `system.backup` has returned");
     if (backup.node !== name)
       throw new MaceKenError("MK_DIRECTORY_OTHER_NODE", `this is a backup of ${backup.node}, not of ${name}`);
-    if (backup.disks.length !== node.parts.length)
-      throw new MaceKenError(
-        "MK_PARTS_DIFFER",
-        partsDiffer(`this backup of ${name}`, backup.disks.length, node.parts.length).message,
-        {
-          remedy: "Give both systems the same `parts`.",
-        },
-      );
+    if (backup.disks.length !== node.parts.length) {
+      const { message } = partsDiffer(`this backup of ${name}`, backup.disks.length, node.parts.length);
+      throw new MaceKenError("MK_PARTS_DIFFER", message, { remedy: "Give both systems the same `parts`." });
+    }
     this.#hasRestored = true;
     for (const [index, part] of node.parts.entries()) {
       this.#sent.keep(part.name);

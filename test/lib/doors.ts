@@ -553,6 +553,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "machines-table",
     "memory-limits",
     "merge-answers",
+    "merge-dashboards",
     "method-proxy",
     "mismatch-reports",
     "new-process",

@@ -15,7 +15,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { app, client, effect, type Messages, peer, Service } from "#maceken/index.js";
 import { always, call, simulate, world } from "#maceken/sim/sim.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { valueInCode } from "#maceken/testing/value-in-code.js";
+import { valueInCode } from "#maceken/testing/repeating-test.js";
 import type { Temporal as Types } from "temporal-polyfill";
 import { HeapHarness } from "../lib/heap-harness.ts";
 import { scratchDirectory } from "../lib/scratch.ts";

@@ -7,8 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { simulate, type WorldDefinition } from "maceken/sim";
-import { repeatingTest } from "#maceken/testing/repeating-test.js";
-import { valueInCode } from "#maceken/testing/value-in-code.js";
+import { repeatingTest, valueInCode } from "#maceken/testing/repeating-test.js";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
@@ -16,7 +15,6 @@ const folder = scratchDirectory("repeating");
 
 const accounts = `
 import { app, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
-import { always, call, eventually, world } from "maceken/sim";
 
 class Account extends Service {
   static readonly messages: Messages<Account> = { send: true, receive: true };

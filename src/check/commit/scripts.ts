@@ -186,7 +186,7 @@ export class Scripts {
   /** Makes each call once in each state of its service. The first two are always made, for the pairs. */
   *#newCallsAfter({ run, release }: Branch, operation: ModelOperation): Iterable<DeployedRun> {
     const runner = this.#runner;
-    const facts = [...this.#trials.facts.of(run.state)];
+    const facts = [...runner.bench.facts(run.state)];
     const calls = this.#callsIn(run, operation).slice(
       0,
       this.accepted.has(operation.name) && this.#realCalls.length === 0 ? maxKnownCalls : Infinity,
@@ -249,7 +249,6 @@ export class Scripts {
       without(this.#waitsIn(before), this.#waitsIn(run)),
       without(this.#waitsIn(run), this.#waitsIn(before)),
     ];
-    const { facts } = this.#trials;
     const turn = step.call
       ? [operationOf(operations, step.call).name, run.answers.at(-1)?.ok]
       : [step.node, step.kind, step.method, step.endedEffect, step.outcome, ended];
@@ -258,7 +257,7 @@ export class Scripts {
       `waits ${ended} > ${begun} ${step.isReading}`,
       runner.hasMessages(run) && !runner.hasMessages(before) ? "sends" : "",
       // The name of a key is no feature, because there is no end of them.
-      ...differingColumns(facts.of(before.state), facts.of(run.state)).map((column) =>
+      ...differingColumns(runner.bench.facts(before.state), runner.bench.facts(run.state)).map((column) =>
         column.split(/[^\p{ID_Continue}$]+/u).findLast((word) => this.#code.identifiers.has(word)),
       ),
       ...step.effects.map(({ name }) => name),

@@ -139,7 +139,7 @@ export class PairSearch {
     for (const [client, { operation }] of trials.entries())
       if (runs.settled.some(({ state }) => bench.answer(state, client)?.ok)) this.#succeeded.add(operation);
 
-    const oracle = new SerialOracle(bench, this.#trials.facts, calls, serial.settled);
+    const oracle = new SerialOracle(bench, calls, serial.settled);
     for (const end of runs.settled) {
       const what = oracle.violationAt(end);
       if (what !== undefined) return this.#finding(seed, calls, end, asIfOneAtATime, what);
@@ -163,7 +163,7 @@ export class PairSearch {
         .map((answer) => (answer === undefined ? "" : isRefusal(answer)))
         .join();
     const refusals = [...new Set(settled.map(refusalsAt))].sort();
-    const ends = new Set(settled.map(({ state }) => this.#trials.facts.of(state)));
+    const ends = new Set(settled.map(({ state }) => this.bench.facts(state)));
     return [refusals, ends.size, failed.length, stuck.length].join("|");
   }
 
@@ -228,7 +228,7 @@ export class PairSearch {
 
   /** Judges a call that waits by itself and that no other call releases. It is a violation only if no service could ever answer. */
   #judgeLoneWait(seed: SeedState, { operation, call, stuck }: Trial): Finding | undefined {
-    const columns = [...this.#trials.facts.of(stuck!.state).values()];
+    const columns = [...this.bench.facts(stuck!.state).values()];
     const canAnswerLater = columns.some((values) => values.includes(promiseFact));
     if (canAnswerLater || this.#operations.all.some(({ defers }) => defers)) {
       this.#trials.markUnusable(operation, call, "waits, and no single further call ends that");

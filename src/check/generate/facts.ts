@@ -10,7 +10,6 @@ import { childrenOfObject } from "../../heap/heap.ts";
 import { DeferredState, type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { SeenValue } from "./values.ts";
-import type { Workbench } from "./workbench.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { compareTexts } from "../../base/first-items.ts";
 
@@ -109,33 +108,14 @@ export function differingColumns(one: Facts, other: Facts): string[] {
 }
 
 /** The services of a node by their column. A key of a kind is also a fact by itself, because `creates` keeps one that has no fields. */
-function* rootsOf(node: string, state: NodeState, { kinds }: AppDefinition): Iterable<readonly [string, unknown]> {
+export function* rootsOf(
+  node: string,
+  state: NodeState,
+  { kinds }: AppDefinition,
+): Iterable<readonly [string, unknown]> {
   for (const [name, service] of allServices(state)) {
     const column = `${node}/${withoutNumbers(formatName(name))}`;
     if (kinds.keyOf(name) !== undefined) yield [column, keyFact];
     yield [column, service];
-  }
-}
-
-/** Memoizes the facts of states. States with the same nodes get the same object, so facts can be compared by identity. */
-export class StateFacts {
-  readonly #bench: Workbench;
-  readonly #ofNodes = new Map<string, Facts>();
-  readonly #ofWorlds = new Map<string, Facts>();
-
-  constructor(bench: Workbench) {
-    this.#bench = bench;
-  }
-
-  of(state: Int32Array): Facts {
-    const key = state.subarray(0, this.#bench.model.nodes.length).join();
-    return this.#ofWorlds.getOrInsertComputed(key, () => {
-      const ofNodes = this.#bench
-        .nodeStates(state)
-        .map(({ name, number, app, state: node }) =>
-          this.#ofNodes.getOrInsertComputed(`${name} ${number}`, () => factsOf(rootsOf(name, node, app))),
-        );
-      return new Map(ofNodes.flatMap((facts) => [...facts]));
-    });
   }
 }

@@ -51,13 +51,6 @@ export interface RaceSearch {
   readonly states: number;
 }
 
-/** How one `PairSearch` has ended. */
-interface PassResult {
-  readonly end: Finding | "complete" | "stopped";
-  readonly stoppedIn: string | undefined;
-  readonly singleFailure: Finding | undefined;
-}
-
 /** Errors: MK_START_FAILED, MK_NONDETERMINISTIC. */
 export async function findRaces(
   apps: readonly GivenApp[],
@@ -69,17 +62,26 @@ export async function findRaces(
     const operations = new Operations(apps);
     const passes: PairSearch[] = [];
     const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
-    const search = (effectsFail: boolean): Promise<PassResult> => {
+    let stoppedIn: string | undefined;
+    let singleFailure: Finding | undefined;
+    /** Runs a search to its end, its first finding or a limit, and releases its model. */
+    const search = async (effectsFail: boolean): Promise<Finding | "complete" | "stopped"> => {
       const pass = new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
       passes.push(pass);
-      return runPass(pass, watch, () => countStates() >= maxStates, !effectsFail);
+      try {
+        const end = await watch.firstFinding(pass.steps(), () => countStates() >= maxStates);
+        stoppedIn = pass.bench.model.endTurns();
+        if (!effectsFail && stoppedIn === undefined) singleFailure = pass.failureOfSingleCall();
+        return end;
+      } finally {
+        pass.bench.model.release();
+      }
     };
     // Effects fail only in a second pass, so that a race which needs no failure is reported without one.
-    const firstResult = await search(false);
-    const needsFailures = firstResult.end === "complete" && operations.results.size > 0;
-    const { end, stoppedIn } = needsFailures ? await search(true) : firstResult;
+    let end = await search(false);
+    if (end === "complete" && operations.results.size > 0) end = await search(true);
     // A race says more than a call that throws by itself.
-    const finding = typeof end === "object" ? end : firstResult.singleFailure;
+    const finding = typeof end === "object" ? end : singleFailure;
     const verdict = typeof end === "object" || finding !== undefined ? "violated" : end;
 
     const first = passes[0]!;
@@ -106,23 +108,5 @@ export async function findRaces(
     };
   } finally {
     removeTraps();
-  }
-}
-
-/** Runs a search to its end, its first finding or a limit, and releases its model. */
-async function runPass(
-  pass: PairSearch,
-  watch: SearchWatch,
-  isOverLimit: () => boolean,
-  reportsSingleFailure: boolean,
-): Promise<PassResult> {
-  const { model } = pass.bench;
-  try {
-    const end = await watch.firstFinding(pass.steps(), isOverLimit);
-    const stoppedIn = model.endTurns();
-    const singleFailure = reportsSingleFailure && stoppedIn === undefined ? pass.failureOfSingleCall() : undefined;
-    return { end, stoppedIn, singleFailure };
-  } finally {
-    model.release();
   }
 }

@@ -116,7 +116,7 @@ export class SeedStates {
    */
   #population(state: Int32Array): number {
     let population = 0;
-    for (const value of [...this.#trials.facts.of(state).values()].flat()) {
+    for (const value of [...this.#bench.facts(state).values()].flat()) {
       const isAmount = typeof value === "number" && value > 0 && value < minTimestamp;
       population = population + 1 + (isAmount ? Math.log10(1 + value) : 0);
     }

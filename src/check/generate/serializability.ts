@@ -17,15 +17,7 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { formatOutcome, formatTarget, formatValues } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
-import {
-  differingColumns,
-  type Facts,
-  factsOf,
-  formatFact,
-  isSameColumn,
-  type StateFacts,
-  withoutNumbers,
-} from "./facts.ts";
+import { differingColumns, type Facts, factsOf, formatFact, isSameColumn, withoutNumbers } from "./facts.ts";
 import type { Reached } from "./runs.ts";
 import { clientNames, firstClient, type Move, type Workbench } from "./workbench.ts";
 
@@ -78,7 +70,6 @@ interface Excuses {
 
 export class SerialOracle {
   readonly #bench: Workbench;
-  readonly #facts: StateFacts;
   readonly #calls: readonly ClientCall[];
   readonly #serialEnds: readonly End[];
   /** For each client, the kinds of answers with which its call changes the state. */
@@ -87,9 +78,8 @@ export class SerialOracle {
   readonly #idleKinds: readonly ReadonlySet<string | undefined>[];
 
   /** `serial` has the states in which serial runs can end. The first is the state before the calls. */
-  constructor(bench: Workbench, facts: StateFacts, calls: readonly ClientCall[], serial: readonly Reached[]) {
+  constructor(bench: Workbench, calls: readonly ClientCall[], serial: readonly Reached[]) {
     this.#bench = bench;
-    this.#facts = facts;
     this.#calls = calls;
     this.#serialEnds = serial.map((each) => this.#endOf(each));
     const kindsWhere = (client: number, isIdle: boolean): Set<string | undefined> => {
@@ -104,7 +94,7 @@ export class SerialOracle {
     const answers = this.#calls.map((_, client) => this.#bench.answer(reached.state, client));
     const writingEffects = reached.effects.filter(({ name }) => !readingName.test(name));
     const facts = new Map([
-      ...[...this.#facts.of(reached.state)].filter(([column]) => !statisticColumn.test(column)),
+      ...[...this.#bench.facts(reached.state)].filter(([column]) => !statisticColumn.test(column)),
       ...factsOf(writingEffects.map(({ name }) => [effectPrefix + name, true])),
     ]);
     const key = Array.from(facts, ([column, values]) => `${column} ${values.map(formatFact).join()}`)
@@ -300,7 +290,8 @@ function activitiesOf({ path, effects }: Reached): string[] {
     return kind === "local" ? (method ?? []) : [];
   });
   // One effect may serve for both an action and its compensation, as in `payments("refund", …)`.
-  const started = effects.map(({ name, firstArgument }) => `${name} ${compensatingName.test(firstArgument)}`);
+  const compensates = (first: unknown): boolean => typeof first === "string" && compensatingName.test(first);
+  const started = effects.map(({ name, args }) => `${name} ${compensates(args[0])}`);
   return [...methods, ...started];
 }
 

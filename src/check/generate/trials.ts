@@ -8,7 +8,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
-import { differingColumns, keysSuffix, leavesOf, StateFacts } from "./facts.ts";
+import { differingColumns, keysSuffix, leavesOf } from "./facts.ts";
 import { callsToTry, type ModelOperation, type Operations } from "./operations.ts";
 import { type Reached, type Runs, runsFrom } from "./runs.ts";
 import { answerKind, formatClientCall, isRefusal } from "./serializability.ts";
@@ -49,7 +49,6 @@ const maxHintsPerColumn = 3;
 const minHintedSize = 3;
 
 export class Trials {
-  readonly facts: StateFacts;
   /** For the report: by operation, a call that could not be used, and the reason. */
   readonly unusable = new Map<string, string>();
   /** The first call that throws by itself although generated values cannot be to blame. */
@@ -62,7 +61,6 @@ export class Trials {
   constructor(bench: Workbench, operations: Operations) {
     this.#bench = bench;
     this.#operations = operations;
-    this.facts = new StateFacts(bench);
   }
 
   /** The calls of all operations that are worth making in a seed state. */
@@ -93,7 +91,7 @@ export class Trials {
   candidates(operation: ModelOperation, { state, seen }: Pick<SeedState, "state" | "seen">): ClientCall[] {
     const keys: SeenValue[] = [];
     const listItems: SeenValue[] = [];
-    for (const [where, values] of this.facts.of(state))
+    for (const [where, values] of this.#bench.facts(state))
       for (const value of values.slice(0, maxHintsPerColumn)) {
         if (where.endsWith(keysSuffix) || where.endsWith(".id")) keys.push({ where, value });
         else if (where.endsWith("[]") && typeof value === "string") listItems.push({ where, value });
@@ -124,7 +122,7 @@ export class Trials {
   /** The numbers in a state that are no keys, and the sizes of its collections. */
   amountsIn(state: Int32Array): number[] {
     const amounts: number[] = [];
-    for (const [column, values] of this.facts.of(state)) {
+    for (const [column, values] of this.#bench.facts(state)) {
       if (column.endsWith(keysSuffix)) continue;
       for (const value of values) if (typeof value === "number") amounts.push(value);
       if (values.length >= minHintedSize) amounts.push(values.length);
@@ -176,7 +174,7 @@ export class Trials {
     // Strings and objects often echo the arguments, which would put every call into a class of its own.
     const mayEcho = typeof answer.value === "string" || isPlain(answer.value);
     const kind = mayEcho ? isRefusal(answer) : answerKind(answer);
-    const changed = differingColumns(this.facts.of(before), this.facts.of(end.state));
+    const changed = differingColumns(this.#bench.facts(before), this.#bench.facts(end.state));
     const columns = new Set(changed.map((column) => columnWithoutKey(operation.target, withoutMapKeys(column))));
     const setsTimer = (): boolean => bench.moves(end.state).length > bench.moves(before).length;
     return {

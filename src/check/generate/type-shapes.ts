@@ -73,7 +73,12 @@ export class TypeShapes {
       case "TSArrayType":
         return { kind: "array", item: inner(type["elementType"]) };
       case "TSTupleType":
-        return { kind: "tuple", items: (type["elementTypes"] as Node[]).map(withoutLabel).map(inner) };
+        return {
+          kind: "tuple",
+          items: (type["elementTypes"] as Node[]).map((each) =>
+            inner(each.type === "TSNamedTupleMember" ? each["elementType"] : each),
+          ),
+        };
       case "TSInterfaceDeclaration":
         return intersectionOf([type["body"], ...(type["extends"] ?? [])].map(inner));
       case "TSInterfaceBody":
@@ -251,10 +256,6 @@ function intersectionOf(members: readonly ValueShape[]): ValueShape {
 
 function withoutUnsupported(shape: ValueShape): ValueShape {
   return shape.kind === "unknown" ? shape : { ...shape, unsupported: [] };
-}
-
-function withoutLabel(element: Node): Node {
-  return element.type === "TSNamedTupleMember" ? element["elementType"] : element;
 }
 
 /** The variable, or the annotated parameter, of this name in a function. */

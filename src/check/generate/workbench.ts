@@ -16,6 +16,7 @@ import type { Action } from "../world/actions.ts";
 import { AppModel } from "../world/app-model.ts";
 import type { DeployedWorld } from "../world/deployed-world.ts";
 import type { NodeStart } from "../world/model-deployments.ts";
+import { type Facts, factsOf, rootsOf } from "./facts.ts";
 
 export type NodeApps = readonly { readonly name: string; readonly app: AppDefinition }[];
 
@@ -64,8 +65,6 @@ export interface Move extends TurnFacts {
 
 export interface StartedEffect {
   readonly name: string;
-  /** The first argument if it is a string, and otherwise an empty string. */
-  readonly firstArgument: string;
   readonly args: readonly unknown[];
   /** Effects with the same name and arguments have the same key. */
   readonly key: string;
@@ -136,6 +135,8 @@ export class Workbench {
   readonly #readyByCall = new WeakMap<ClientCall, number>();
   readonly #turns = new Map<string, readonly OpenTurn[]>();
   readonly #successors: Successors;
+  readonly #factsOfNodes = new Map<string, Facts>();
+  readonly #factsOfWorlds = new Map<string, Facts>();
 
   /** `deploy` adds a deployment to a world. The caller must release the model. Errors: MK_START_FAILED, MK_WORLD_INVALID. */
   constructor(apps: NodeApps, effects: WorldOptions["effects"], deploy = (world: WorldDefinition) => world) {
@@ -194,6 +195,16 @@ export class Workbench {
     }));
   }
 
+  /** States with the same nodes get the same object, so facts can be compared by identity. */
+  facts(state: Int32Array): Facts {
+    return this.#factsOfWorlds.getOrInsertComputed(state.subarray(0, this.model.nodes.length).join(), () => {
+      const ofNodes = this.nodeStates(state).map(({ name, number, app, state: node }) =>
+        this.#factsOfNodes.getOrInsertComputed(`${name} ${number}`, () => factsOf(rootsOf(name, node, app))),
+      );
+      return new Map(ofNodes.flatMap((facts) => [...facts]));
+    });
+  }
+
   /** The ways in which the turns that can happen next can go. Errors: MK_NONDETERMINISTIC. */
   moves(state: Int32Array): readonly Move[] {
     return this.turns(state).flatMap((turn) => turn.moves());
@@ -243,7 +254,6 @@ export class Workbench {
     const pendingIn = (state: Int32Array): StartedEffect[] =>
       Array.from(states.view(state[number]!).state.effects.values(), ({ name, args }) => ({
         name,
-        firstArgument: typeof args[0] === "string" ? args[0] : "",
         args: valuesOf(bytesOf(args, name)),
         key: `${name} ${bytesKey(bytesOf(args, name))}`,
       }));

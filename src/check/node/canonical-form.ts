@@ -206,12 +206,9 @@ export class ObjectForms {
     const isSorted = entries.every(([key]) => typeof key !== "object" || key === null || refAddress(key) !== undefined);
     if (!isSorted) return entries.map(([key, value]) => ` ${this.#slot(key)}=>${this.#slot(value)}`).join("");
     const slots = entries.map(([key, value]): [string, unknown] => [this.#slot(key), value]);
-    const sorted = slots.toSorted(byKey);
-    if (slots.length > 1 && !this.#isByKeyName(map))
-      this.#noteOrder(
-        slots.map(([key]) => key),
-        sorted.map(([key]) => key),
-      );
+    const sorted = slots.toSorted(([a], [b]) => (a < b ? -1 : 1));
+    const keyOf = ([key]: [string, unknown]): string => key;
+    if (slots.length > 1 && !this.#isByKeyName(map)) this.#noteOrder(slots.map(keyOf), sorted.map(keyOf));
     return sorted.map(([key, value]) => ` ${key}=>${this.#slot(value)}`).join("");
   }
 
@@ -293,8 +290,4 @@ function leftOut(object: object): string | undefined {
   if (object instanceof ReplyState || object instanceof DurablePromise) return "at";
   // A stack trace says where the error was thrown, not which error it is.
   return object instanceof Error ? "stack" : undefined;
-}
-
-function byKey([a]: [string, unknown], [b]: [string, unknown]): number {
-  return a < b ? -1 : 1;
 }

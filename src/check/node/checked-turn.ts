@@ -52,7 +52,8 @@ export class CheckedTurn implements TrappedTurn {
   }
 
   get wallMs(): number {
-    if (!this.#isInside && this.#isOfProgram()) this.#used("clock");
+    // The library that computes the next time of a schedule also reads the clock outside of `this.turn`.
+    if (!this.#isInside && !/[/\\]croner[/\\]/.test(programLocation()?.file ?? "")) this.#used("clock");
     return this.now;
   }
 
@@ -62,14 +63,6 @@ export class CheckedTurn implements TrappedTurn {
 
   refused(error: MaceKenError): void {
     this.mistake ??= error;
-  }
-
-  /**
-   * Tells the program's reads of the clock from those of the library that computes the next time of a schedule outside
-   * of `this.turn`.
-   */
-  #isOfProgram(): boolean {
-    return !/[/\\]croner[/\\]/.test(programLocation()?.file ?? "");
   }
 
   /** Records that the handler sends a message to a node that the world does not have. */

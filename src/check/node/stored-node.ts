@@ -20,20 +20,18 @@ export interface StoredNode {
  * version of the app.
  */
 export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): NodeMoment {
-  if (kernel.view.options.name !== ports.name)
-    throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.view.options.name}`);
-  const stored = kernel.view.state.part?.count ?? 1;
-  const declared = ports.part?.count ?? 1;
+  const { name, app, part } = ports;
+  const { state, options } = kernel.view;
+  if (options.name !== name) throw invalidWorld(`the data directory given for ${name} belongs to ${options.name}`);
+  const stored = state.part?.count ?? 1;
+  const declared = part?.count ?? 1;
   if (stored !== declared)
+    throw invalidWorld(`the data of ${name} were written with \`parts: ${stored}\`, but the world has ${declared}`, {
+      remedy: `Declare the node as { app, parts: ${stored} }.`,
+    });
+  if (state.version !== app.version)
     throw invalidWorld(
-      `the data of ${ports.name} were written with \`parts: ${stored}\`, but the world has ${declared}`,
-      {
-        remedy: `Declare the node as { app, parts: ${stored} }.`,
-      },
-    );
-  if (kernel.view.state.version !== ports.app.version)
-    throw invalidWorld(
-      `the data of ${ports.name} were written by version ${kernel.view.state.version} of its app, but the world has version ${ports.app.version}`,
+      `the data of ${name} were written by version ${state.version} of its app, but the world has version ${app.version}`,
       { remedy: "Upgrade a copy of the data first, or use the version of the app that wrote them." },
     );
   return LoadedNode.stored(ports, kernel.releaseHeap(), nowMs);

@@ -57,11 +57,8 @@ function inCircles(turns: readonly Repeatable[]): Repeatable[] {
     graph.add(to, 0);
   }
   const components = new Map<number, readonly number[]>();
-  for (const component of strongComponents(
-    graph,
-    turns.map(({ from }) => from),
-    () => true,
-  ))
+  const starts = turns.map(({ from }) => from);
+  for (const component of strongComponents(graph, starts, () => true))
     for (const state of component) components.set(state, component);
   return turns.filter(({ from, to }) => components.get(from) === components.get(to));
 }

@@ -126,25 +126,15 @@ export class EveryState {
     if (this.#paths.graph === undefined || end === "violated" || (end === undefined && count < this.#nextCheckAt))
       return end;
     this.#nextCheckAt = 2 * count;
-    this.#broken = this.#brokenLiveness();
+    const { notes, refined } = this.#model;
+    const isBounded = (refined.bounded?.length ?? 0) > 0;
+    const isExcused = (predicate: Predicate, state: number): boolean =>
+      isBounded && this.rules.isExcused(predicate, this.#search.trace(state).at(-1)!.state);
+    this.#broken = this.#paths.violation(count, this.#initial, isExcused);
     if (this.#broken !== undefined || this.rules.stuck !== undefined) return "violated";
-    if (end !== undefined) this.#noteUndecided();
+    if (end !== undefined && notes.has("constraint"))
+      for (const name of this.#paths.undecided(count, this.#initial)) notes.gap("constraint", name, undefined);
     return end;
-  }
-
-  #noteUndecided(): void {
-    const { notes } = this.#model;
-    if (!notes.has("constraint")) return;
-    for (const name of this.#paths.undecided(this.states, this.#initial)) notes.gap("constraint", name, undefined);
-  }
-
-  #brokenLiveness(): ReturnType<PathProperties["violation"]> {
-    const isBounded = (this.#model.refined.bounded?.length ?? 0) > 0;
-    return this.#paths.violation(
-      this.states,
-      this.#initial,
-      (predicate, state) => isBounded && this.rules.isExcused(predicate, this.#search.trace(state).at(-1)!.state),
-    );
   }
 
   get states(): number {

@@ -46,11 +46,8 @@ export function livenessViolation(
 ): LivenessViolation | undefined {
   const bad = (state: number): boolean => !property.holds(state);
   // A violating path begins in one of `starts`, and then visits only states for which `isInSubgraph` is true.
-  const starts: number[] = [];
-  if (property.kind === "eventually") for (let state = 0; state < initial; state++) starts.push(state);
-  else
-    for (let state = 0; state < states; state++)
-      if (property.kind === "eventuallyAlways" || property.from!(state)) starts.push(state);
+  const candidates = range(property.kind === "eventually" ? initial : states);
+  const starts = property.kind === "leadsTo" ? candidates.filter((state) => property.from!(state)) : candidates;
   const isInSubgraph = property.kind === "eventuallyAlways" ? (): boolean => true : bad;
   const from = starts.filter(isInSubgraph);
   const reached = reach(graph, states, from, isInSubgraph);
@@ -190,8 +187,7 @@ function circleThrough(
   const circle: number[] = [];
   let at = start;
   const walk = (isEnd: (transition: number) => boolean): void => {
-    const steps = pathWithin(graph, members, at, isEnd);
-    circle.push(...steps);
+    circle.push(...pathWithin(graph, members, at, isEnd));
     at = circle.at(-1)!;
   };
   for (const source of sources) walk((transition) => graph.source(transition) === source);

@@ -155,10 +155,9 @@ function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): R
     if (!readsAfterTimer) return undefined;
     const rules = new WorldRules(exact);
     const steps = again[0]!;
-    const { state } = steps.at(-1)!;
     const property = definition.properties.find(({ name }) => name === found.property);
     if (property !== undefined && isLiveness(property)) return more;
-    if (steps.length < 2 || rules.stepsFrom?.(steps.at(-2)!.state)(state) === undefined) rules.violation(state);
+    rules.violationAfter(steps.at(-2)?.state, steps.at(-1)!.state);
     return rules.broken === found.property ? undefined : more;
   } finally {
     exact.release();

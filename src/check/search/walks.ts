@@ -267,7 +267,7 @@ export class Walks {
     let what = violation;
     const ends = (before: Int32Array, after: Int32Array): boolean => {
       rules.broken = "";
-      const wrong = rules.stepsFrom?.(before)(after) ?? rules.violation(after);
+      const wrong = rules.violationAfter(before, after);
       if (wrong === undefined || rules.broken !== property) return false;
       what = wrong;
       return true;

@@ -1,13 +1,14 @@
 /**
- * A queue of the states that wait to be expanded, with their numbers and fingerprints. The states are packed, and the
- * queue grows by whole pieces, so that growing copies nothing.
+ * A queue of the states that wait to be expanded, with their numbers and fingerprints. The queue grows by whole pieces,
+ * so that growing copies nothing. The states are packed: most of their integers are 0 (empty queues), so a bit for each integer
+ * says whether it is not 0, and only those integers follow.
  */
 import { assert } from "../../base/assert.ts";
-import { maxPackedLength, pack, unpack } from "./packed-state.ts";
 
 const pieceLength = 1 << 16;
 /** Each state is preceded by three integers: its number and the two halves of its fingerprint. */
 const headLength = 3;
+const bitWordsOf = (width: number): number => (width + 31) >>> 5;
 
 export class Frontier {
   length = 0;
@@ -30,7 +31,7 @@ export class Frontier {
   /** `width` is the number of integers in a state. */
   constructor(width: number) {
     this.#width = width;
-    this.#maxPackedLength = headLength + maxPackedLength(width);
+    this.#maxPackedLength = headLength + bitWordsOf(width) + width;
   }
 
   get #pieceLength(): number {
@@ -75,4 +76,33 @@ export class Frontier {
     }
     return piece[at]!;
   }
+}
+
+/** Packs the state that begins at `rows[from]` into `packed`, from index `at` on. Returns the index behind it. */
+function pack(rows: Int32Array, from: number, width: number, packed: Int32Array, at: number): number {
+  const bitWords = bitWordsOf(width);
+  let end = at + bitWords;
+  for (let word = 0, position = 0; word < bitWords; word++) {
+    let bits = 0;
+    for (const last = Math.min(position + 32, width); position < last; position++) {
+      const value = rows[from + position]!;
+      if (value === 0) continue;
+      bits |= 1 << (position & 31);
+      packed[end++] = value;
+    }
+    packed[at + word] = bits;
+  }
+  return end;
+}
+
+/** Unpacks the state that begins at `packed[at]` into `state`. Returns the index behind it. */
+function unpack(packed: Int32Array, at: number, state: Int32Array): number {
+  const bitWords = bitWordsOf(state.length);
+  let end = at + bitWords;
+  state.fill(0);
+  for (let word = 0; word < bitWords; word++) {
+    for (let bits = packed[at + word]!; bits !== 0; bits &= bits - 1)
+      state[word * 32 + 31 - Math.clz32(bits & -bits)] = packed[end++]!;
+  }
+  return end;
 }

@@ -68,8 +68,7 @@ export class Explorer {
       const kept = this.#taken.slice(0, step + 1);
       this.#taken = walkActions(this.#model, [...kept.map(({ action }) => action), position]);
       const rules = new WorldRules(this.#model);
-      const { state } = this.#taken.at(-1)!;
-      const what = rules.stepsFrom?.(kept.at(-1)!.state)(state) ?? rules.violation(state) ?? "";
+      const what = rules.violationAfter(kept.at(-1)!.state, this.#taken.at(-1)!.state) ?? "";
       return { steps: this.steps, property: rules.broken, what };
     });
   }
@@ -107,10 +106,8 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
     if (!isDeepStrictEqual(names, trace.nodes))
       throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
     const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
-    const taken = walkActions(
-      model,
-      steps.map(({ action }) => action),
-    );
+    const actions = steps.map(({ action }) => action);
+    const taken = walkActions(model, actions);
     const walked = taken.length === 0 ? [] : traceOf(model, taken);
     for (const [at, step] of steps.entries()) {
       const difference = walked[at] === undefined ? "it is no longer possible" : differenceOf(step, walked[at]);
@@ -126,9 +123,7 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
     const isCompared = trace.deployed !== undefined && trace.scenario !== undefined;
     if (circleFrom === undefined && trace.criticalAt === undefined && !isCompared && isOfTheEnd(definition, property)) {
       const rules = new WorldRules(model);
-      const what =
-        (taken.length > 1 ? rules.stepsFrom?.(taken.at(-2)!.state)(last) : undefined) ?? rules.violation(last);
-      if (what === undefined || rules.broken !== property)
+      if (rules.violationAfter(taken.at(-2)?.state, last) === undefined || rules.broken !== property)
         throw different(`${JSON.stringify(property)} is no longer violated after step ${steps.length - 1}`);
     }
     return new Explorer(model, taken);

@@ -1,37 +1,24 @@
 /** The style sheet of the page that trace-html.ts writes, for light and dark mode. Loads no fonts or pictures. */
 
-const light = [
-  "#2463d6",
-  "#c2500c",
-  "#15803d",
-  "#8b2fd6",
-  "#b91c4b",
-  "#0e7490",
-  "#946200",
-  "#4f7a12",
-  "#b5188c",
-  "#52606d",
+/** The colours of nodes, each for light and for dark mode. Further nodes get the same colours again. */
+export const nodeColours: readonly string[] = [
+  "#2463d6,#7fb0ff",
+  "#c2500c,#ff9d5c",
+  "#15803d,#5fd38a",
+  "#8b2fd6,#c79bff",
+  "#b91c4b,#ff8aa5",
+  "#0e7490,#4fd0e6",
+  "#946200,#e8bd4a",
+  "#4f7a12,#a9d65c",
+  "#b5188c,#ff8fdc",
+  "#52606d,#a9b6c3",
 ];
-const dark = [
-  "#7fb0ff",
-  "#ff9d5c",
-  "#5fd38a",
-  "#c79bff",
-  "#ff8aa5",
-  "#4fd0e6",
-  "#e8bd4a",
-  "#a9d65c",
-  "#ff8fdc",
-  "#a9b6c3",
-];
-
-const variables = (colours: readonly string[]): string => colours.map((colour, i) => `--n${i}:${colour};`).join("");
 
 // The rows of #steps have `display:block`. As list items, 2,000 rows take Chromium 0.7 s to style, instead of 0.08 s.
 export const pageStyle = `
-:root{color-scheme:light dark;--back:#fbfbfa;--panel:#fff;--ink:#1d2329;--soft:#5b6672;--line:#dfe3e7;--hover:#f0f3f6;--pick:#e2edff;--pickline:#2463d6;--bad:#b3261e;--badback:#fdeceb;--warn:#8a5a00;--warnback:#fff3d6;--loop:#6b3fa0;--loopback:#f5effc;--gone:#b3261e;--new:#15703a;${variables(light)}}
-@media (prefers-color-scheme:dark){:root{--back:#14181c;--panel:#1b2026;--ink:#e3e8ed;--soft:#98a4b0;--line:#313942;--hover:#20262d;--pick:#1d3354;--pickline:#7fb0ff;--bad:#ff8a80;--badback:#3a1d1c;--warn:#f0c265;--warnback:#37290c;--loop:#c79bff;--loopback:#271d38;--gone:#ff9d94;--new:#6fdc9a;${variables(dark)}}}
-${light.map((_, i) => `.c${i}{--own:var(--n${i})}`).join("")}
+:root{color-scheme:light dark;--back:#fbfbfa;--panel:#fff;--ink:#1d2329;--soft:#5b6672;--line:#dfe3e7;--hover:#f0f3f6;--pick:#e2edff;--pickline:#2463d6;--bad:#b3261e;--badback:#fdeceb;--warn:#8a5a00;--warnback:#fff3d6;--loop:#6b3fa0;--loopback:#f5effc;--gone:#b3261e;--new:#15703a;}
+@media (prefers-color-scheme:dark){:root{--back:#14181c;--panel:#1b2026;--ink:#e3e8ed;--soft:#98a4b0;--line:#313942;--hover:#20262d;--pick:#1d3354;--pickline:#7fb0ff;--bad:#ff8a80;--badback:#3a1d1c;--warn:#f0c265;--warnback:#37290c;--loop:#c79bff;--loopback:#271d38;--gone:#ff9d94;--new:#6fdc9a;}}
+${nodeColours.map((pair, i) => `.c${i}{--own:light-dark(${pair})}`).join("")}
 *{box-sizing:border-box}
 [hidden]{display:none!important}
 html,body{height:100%;margin:0}

@@ -8,11 +8,10 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { messagePaths, type Counterexample, type TraceStep, type PageTrace } from "./counterexample.ts";
-import { pageStyle } from "./trace-html-style.ts";
+import { nodeColours, pageStyle } from "./trace-html-style.ts";
 import { stepOutcome } from "./trace-table.ts";
 
-/** The number of colours for nodes. Further nodes get the same colours again. */
-const colours = 10;
+const colours = nodeColours.length;
 
 export function traceAsHtml(counterexample: Counterexample, title: string): string {
   const { nodes, clients, property, what, steps, circleFrom, criticalAt, advice } = counterexample;

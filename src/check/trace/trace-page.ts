@@ -117,10 +117,8 @@ function drawLanes(width: number): void {
   lanes.textContent = "";
   lanes.className = width < 56 ? "narrow" : "";
   const add = (name: string, at: number, className: string): void => {
-    const span = document.createElement("span");
-    span.textContent = name;
+    const span = make("span", className, name);
     span.title = name;
-    span.className = className;
     span.style.left = `${at}px`;
     if (width >= 56) span.style.width = `${width - 4}px`;
     lanes.appendChild(span);
@@ -304,11 +302,13 @@ function make<Tag extends keyof HTMLElementTagNameMap>(
 function goTo(step: number): HTMLElement {
   const button = make("button", "go", `step ${step}`);
   button.type = "button";
-  button.addEventListener("click", () => {
-    choose(step, true);
-    list.focus();
-  });
+  button.addEventListener("click", () => jumpTo(step));
   return button;
+}
+
+function jumpTo(step: number): void {
+  choose(step, true);
+  list.focus();
 }
 
 function section(title: string, items: readonly (readonly (string | HTMLElement)[])[]): void {
@@ -388,14 +388,9 @@ function showStep(at: number): void {
   );
   section("Changed", step.changes.map(change));
   if (step.changes.length === 0 && step.node !== "") details.append(make("p", "soft", "It changed nothing."));
-  if (step.node !== "")
-    details.append(
-      make(
-        "p",
-        "soft",
-        step.of === 1 ? "Nothing else could have happened." : `One of ${step.of} turns that could have happened.`,
-      ),
-    );
+  const others =
+    step.of === 1 ? "Nothing else could have happened." : `One of ${step.of} turns that could have happened.`;
+  if (step.node !== "") details.append(make("p", "soft", others));
 }
 
 // ---- keys and buttons
@@ -458,10 +453,7 @@ document.querySelector(".nodes")!.addEventListener("click", (event) => {
   arrange();
 });
 for (const button of document.querySelectorAll<HTMLElement>(".mark"))
-  button.addEventListener("click", () => {
-    choose(Number(button.dataset["step"]), true);
-    list.focus();
-  });
+  button.addEventListener("click", () => jumpTo(Number(button.dataset["step"])));
 element("causes").addEventListener("click", toggleCauses);
 find.addEventListener("input", () => {
   needle = find.value.trim().toLowerCase();

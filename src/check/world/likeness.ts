@@ -98,7 +98,7 @@ function alternationOf(names: readonly string[]): string {
   return names
     .filter((name) => name !== "")
     .sort((a, b) => b.length - a.length)
-    .map((name) => name.replace(/[^\w]/g, "\\$&"))
+    .map((name) => RegExp.escape(name))
     .join("|");
 }
 

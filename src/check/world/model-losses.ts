@@ -1,8 +1,7 @@
 /** The faults of a model in which a node loses data: which can happen in a state, and where each leads. */
 import { type Successors, unfair } from "../tables/model.ts";
-import type { ModelClients } from "./model-clients.ts";
+import type { AppModel } from "./app-model.ts";
 import type { Birth, ModelNode } from "./model-node.ts";
-import type { StateLayout } from "./state-layout.ts";
 
 /** A fault after which a node goes on with other data, or a backup that makes one possible. */
 export interface Loss {
@@ -14,23 +13,13 @@ export interface Loss {
   readonly words: string;
 }
 
-/** What faults need of their model (app-model.ts). */
-interface LosingModel {
-  readonly nodes: readonly ModelNode[];
-  readonly layout: StateLayout;
-  readonly clients: ModelClients;
-  readonly births: readonly (readonly Birth[])[];
-  readonly lostEvents: readonly number[];
-  send(from: number, sent: readonly number[], successors: Successors): void;
-}
-
 export class ModelLosses {
-  readonly #model: LosingModel;
+  readonly #model: AppModel;
   readonly #losesDisks: boolean;
   /** The maximum number of losses of all nodes together. */
   readonly #maxLosses: number;
 
-  constructor(model: LosingModel, losesDisks: boolean, max: number) {
+  constructor(model: AppModel, losesDisks: boolean, max: number) {
     this.#model = model;
     this.#losesDisks = losesDisks;
     this.#maxLosses = losesDisks || model.layout.hasBackup ? max : 0;

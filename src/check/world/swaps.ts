@@ -65,13 +65,8 @@ export function swapsOf(definition: WorldDefinition): Swap[] {
       const ours = callersOf(pair[0]);
       const theirs = callersOf(pair[1]);
       if (ours.length === theirs.length) {
-        swaps.push(
-          swap(
-            pair,
-            [pair],
-            ours.map((client, at) => [client, theirs[at]!]),
-          ),
-        );
+        const callers = ours.map((client, at): Pair => [client, theirs[at]!]);
+        swaps.push(swap(pair, [pair], callers));
         continue;
       }
       const client = (ours.length > theirs.length ? ours : theirs).at(-1)!;

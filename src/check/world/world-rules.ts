@@ -111,6 +111,11 @@ export class WorldRules implements SearchRules {
     return this.#broke(everythingEnds, what);
   }
 
+  /** Checks the step that has led to a state, if there is one, and then the state. */
+  violationAfter(before: Int32Array | undefined, state: Int32Array): string | undefined {
+    return (before && this.stepsFrom?.(before)(state)) ?? this.violation(state);
+  }
+
   /**
    * Checks the images of a state: the states that differ from it only by swapped members (symmetry.ts). The search has
    * no path to an image, so it has to do without the symmetry if an image violates a property, or is cut off by the

@@ -88,7 +88,9 @@ export function* csvRecords(
 function parse(text: string, delimiter: string, dialect: CsvDialect): ParsedText {
   if (dialect.quote === "backslash") return parseBackslashQuoted(text, delimiter, dialect);
   if (usesQuotes(delimiter, dialect)) return parseQuoted(text, delimiter, dialect);
-  return dialect.hasEscapes ? parseEscaped(text, delimiter) : parsePlain(text, delimiter);
+  if (dialect.hasEscapes) return parseEscaped(text, delimiter);
+  const lines = text.split("\n").slice(0, -1);
+  return { records: lines.map((line) => line.split(delimiter)) };
 }
 
 function parseQuoted(text: string, delimiter: string, { nullText }: CsvDialect): ParsedText {
@@ -99,10 +101,8 @@ function parseQuoted(text: string, delimiter: string, { nullText }: CsvDialect):
   const needsQuotes = nullText !== undefined || text.includes("\\N") || records[0]?.length === 1;
   const parsed = { records, quoted: needsQuotes ? findQuotedCells(text, delimiter, records) : undefined };
   if (error === undefined) return parsed;
-  return {
-    ...parsed,
-    ...(error.code === "InvalidQuotes" ? { fault: closedEarly } : { fault: notClosed, isOpen: true }),
-  };
+  const isOpen = error.code !== "InvalidQuotes";
+  return { ...parsed, fault: isOpen ? notClosed : closedEarly, isOpen };
 }
 
 /** Papa Parse does not say which cells were in quotes, so this follows its records through the text. */
@@ -127,11 +127,6 @@ function parseBackslashQuoted(text: string, delimiter: string, dialect: CsvDiale
   const masked = text.replace(/\\./gs, (pair) => masks.get(pair) ?? pair);
   const parsed = parseQuoted(masked, delimiter, dialect);
   return { ...parsed, records: parsed.records.map((cells) => cells.map(unmask)) };
-}
-
-function parsePlain(text: string, delimiter: string): ParsedText {
-  const lines = text.split("\n").slice(0, -1);
-  return { records: lines.map((line) => line.split(delimiter)) };
 }
 
 /** A delimiter or a line end behind a backslash belongs to the cell. The cells keep their backslashes. */

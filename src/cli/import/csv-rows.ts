@@ -111,12 +111,11 @@ export function csvSource(source: SourceText, required: readonly string[], optio
     for (const record of csvRecords(source.chunks(), delimiter, options, line, onBlankText)) {
       if (record.fault !== undefined) return yield* [...held, record];
       if (record.line === header.line || record.line < (options.firstRow ?? 0)) continue;
-      if (options.skipsRepeatedHeaders && repeatsHeader(record, header))
-        warnings?.noteSkipped("skippedHeader", record.line);
+      if (options.skipsRepeatedHeaders && repeatsHeader(record, header)) warnings?.add("skippedHeader", record.line);
       else held.push(record);
       if (held.length > skipLast) yield held.shift()!;
     }
-    for (const record of held) warnings?.noteSkipped("skippedLast", record.line);
+    for (const record of held) warnings?.add("skippedLast", record.line);
   }
 
   function widthRemedy({ line, cells }: CsvRecord): string {

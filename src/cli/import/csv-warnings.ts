@@ -117,27 +117,23 @@ export class CsvWarnings {
     this.#options = options;
     this.#names = new Set(layout.header.cells.map(folded));
     this.#checkCells(layout.header);
-    if (layout.names.length === 1 && /[;|]/.test(layout.names[0]!)) this.#add("oneColumn", layout.header.line);
+    if (layout.names.length === 1 && /[;|]/.test(layout.names[0]!)) this.add("oneColumn", layout.header.line);
   }
 
   check(record: CsvRecord, isLast: boolean): void {
     const { line, cells } = record;
     this.#checkCells(record);
-    if (areQuotesAmbiguous(record, this.#layout, this.#options)) this.#add("quotes", line);
-    if (cells.some((cell, i) => !this.#layout.names[i] && isFilled(cell))) this.#add("unnamed", line);
+    if (areQuotesAmbiguous(record, this.#layout, this.#options)) this.add("quotes", line);
+    if (cells.some((cell, i) => !this.#layout.names[i] && isFilled(cell))) this.add("unnamed", line);
     if (cells.every((cell) => this.#names.has(folded(cell))) && new Set(cells).size === this.#names.size)
-      this.#add(repeatsHeader(record, this.#layout.header) ? "repeat" : "header", line);
-    if (isFooter(cells)) this.#add("footer", line);
+      this.add(repeatsHeader(record, this.#layout.header) ? "repeat" : "header", line);
+    if (isFooter(cells)) this.add("footer", line);
     // Among the other rows, "North Total" is probably a subtotal, but "Total Recall" is not.
-    if (mayBeTotals(cells, isLast ? hasTotalWord : endsWithTotalWord)) this.#add("totals", line);
-  }
-
-  noteSkipped(sort: "skippedHeader" | "skippedLast", line: number): void {
-    this.#add(sort, line);
+    if (mayBeTotals(cells, isLast ? hasTotalWord : endsWithTotalWord)) this.add("totals", line);
   }
 
   noteBlankText(line: number): void {
-    if (this.#layout.width === 1) this.#add("blank", line);
+    if (this.#layout.width === 1) this.add("blank", line);
   }
 
   /** One text for each sort of warning. */
@@ -155,8 +151,8 @@ export class CsvWarnings {
   #checkCells(record: CsvRecord): void {
     const { line, cells, quoted } = record;
     const { nullText, stripsApostrophes } = this.#options;
-    if (cells.some(hasFormulaGuard)) this.#add(stripsApostrophes ? "stripped" : "apostrophe", line);
-    if (nullText && cells.some((cell, i) => cell === nullText && quoted?.[i])) this.#add("quotedNull", line);
+    if (cells.some(hasFormulaGuard)) this.add(stripsApostrophes ? "stripped" : "apostrophe", line);
+    if (nullText && cells.some((cell, i) => cell === nullText && quoted?.[i])) this.add("quotedNull", line);
     this.#signs.hasQuotedCell ||= quoted?.includes(true) === true;
     if (cells.some((cell) => cell.includes("\\"))) this.#checkBackslashes(record);
   }
@@ -170,19 +166,17 @@ export class CsvWarnings {
       const isPlainCsv = quote !== "backslash" && usesQuotes(delimiter, this.#options);
       const escaped = delimiter[0] + (quote === "backslash" ? '"' : "");
       const isDoubtful = (cell: string): boolean => hasStrayBackslash(cell, escaped) || hasByteEscape(cell);
-      if (texts.some((cell) => isPlainCsv || isDoubtful(cell))) this.#add("strayBackslash", line);
+      if (texts.some((cell) => isPlainCsv || isDoubtful(cell))) this.add("strayBackslash", line);
       return;
     }
     const hasNull = nullText !== escapedNull && cells.includes(escapedNull);
     this.#signs.hasEscape ||= texts.some(looksEscaped);
     this.#signs.hasStrayBackslash ||= texts.some((cell) => hasStrayBackslash(cell, delimiter[0]!));
-    if (hasNull) this.#add("null", line);
-    if (hasNull || (delimiter === "\t" && texts.some(looksEscaped))) this.#add("escape", line);
+    if (hasNull) this.add("null", line);
+    if (hasNull || (delimiter === "\t" && texts.some(looksEscaped))) this.add("escape", line);
   }
 
-  #add(sort: keyof typeof warnings, line: number): void {
-    const found = this.#found.get(sort);
-    if (found === undefined) this.#found.set(sort, { line, count: 1 });
-    else found.count++;
+  add(sort: keyof typeof warnings, line: number): void {
+    this.#found.getOrInsert(sort, { line, count: 0 }).count++;
   }
 }

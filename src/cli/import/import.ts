@@ -150,7 +150,11 @@ async function run(input: CommandInput): Promise<number> {
     };
     return await (flags["dry-run"] === true ? dryRun(input, options) : importRows(input, options, headers));
   } catch (error) {
-    throw isFileError(error) ? fileFailure(error) : error;
+    if (!isFileError(error)) throw error;
+    throw new MaceKenError("MK_IMPORT_STOPPED", `a file of the import cannot be used: ${error.message}`, {
+      cause: error,
+      remedy: `Check the disk's space and the permissions, or name a place for a new import with --progress FILE. Then ${continueRemedy}`,
+    });
   }
 }
 
@@ -218,43 +222,30 @@ function isFileError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && "syscall" in error;
 }
 
-function fileFailure(cause: Error): MaceKenError {
-  return new MaceKenError("MK_IMPORT_STOPPED", `a file of the import cannot be used: ${cause.message}`, {
-    cause,
-    remedy: `Check the disk's space and the permissions, or name a place for a new import with --progress FILE. Then ${continueRemedy}`,
-  });
-}
-
-type Options = Omit<ImportOptions, "visit">;
-
 function barText(share: number, text: string): string {
   return `[${"#".repeat(Math.round(share * barWidth)).padEnd(barWidth, "-")}] ${Math.floor(100 * share)} %  ${text}`;
 }
 
-interface CheckedFile extends ImportPlan {
-  /** About rows that can be sent, but may not arrive as they were meant. */
-  readonly warnings: readonly string[];
-}
-
-function checkFile(options: Options, visit: (row: SourceRow) => void = () => {}): CheckedFile {
+/** The warnings are about rows that can be sent, but may not arrive as they were meant. */
+function checkFile(
+  options: ImportOptions,
+  visit?: (row: SourceRow) => void,
+): ImportPlan & { readonly warnings: string[] } {
   const { text, url } = options;
   using bar = new ProgressLine();
   let shownAt = 0;
   let firstPadded: string | undefined;
   let paddedCount = 0;
-  const plan = planImport({
-    ...options,
-    visit(row) {
-      visit(row);
-      const padded = url.paddedColumn(row.placeholders);
-      if (padded !== undefined) {
-        firstPadded ??= `{${padded}} in line ${row.line}`;
-        paddedCount++;
-      }
-      if (text.bytesRead === shownAt) return;
-      shownAt = text.bytesRead;
-      bar.show(() => barText(shownAt / text.bytes, "checking the file"));
-    },
+  const plan = planImport(options, (row) => {
+    visit?.(row);
+    const padded = url.paddedColumn(row.placeholders);
+    if (padded !== undefined) {
+      firstPadded ??= `{${padded}} in line ${row.line}`;
+      paddedCount++;
+    }
+    if (text.bytesRead === shownAt) return;
+    shownAt = text.bytesRead;
+    bar.show(() => barText(shownAt / text.bytes, "checking the file"));
   });
   const warnings = [...(options.source.warnings?.() ?? [])];
   if (firstPadded !== undefined)
@@ -276,7 +267,7 @@ function formatRows(count: number): string {
   return `${count} ${count === 1 ? "row" : "rows"}`;
 }
 
-async function dryRun(input: CommandInput, options: Options): Promise<number> {
+async function dryRun(input: CommandInput, options: ImportOptions): Promise<number> {
   const { text, source, url } = options;
   const calls: { readonly line: number; readonly url: string; readonly argument: unknown }[] = [];
   let refused = 0;
@@ -317,7 +308,7 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
   return refused > 0 ? exitCode.rowsRefused : exitCode.ok;
 }
 
-async function importRows(input: CommandInput, options: Options, headers: readonly string[]): Promise<number> {
+async function importRows(input: CommandInput, options: ImportOptions, headers: readonly string[]): Promise<number> {
   const { text, source } = options;
   // An import must not end because nobody reads its messages any more.
   process.stderr.on("error", () => {});
@@ -347,7 +338,7 @@ async function importRows(input: CommandInput, options: Options, headers: readon
 
 async function sendRows(
   { numbers }: CommandInput,
-  { text, source, url, skipsUncertain }: Options,
+  { text, source, url, skipsUncertain }: ImportOptions,
   headers: readonly string[],
   { progress, rows }: ImportPlan,
   refused: RefusedRows,

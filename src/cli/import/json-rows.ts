@@ -25,7 +25,7 @@ export function jsonSource(source: SourceText, required: readonly string[]): Imp
 
   /** Checks what only the whole file can show. */
   function validateRows(first: JsonRow, line: number, count: number, unseen: ReadonlySet<string>): void {
-    const wrapped = Object.keys(first).find((name) => Array.isArray(first[name]) && isObject(first[name][0]));
+    const wrapped = Object.keys(first).find((name) => Array.isArray(first[name]) && first[name][0] instanceof Object);
     if (count === 1 && !isArray && !isLines && wrapped !== undefined)
       throw source.invalid(
         line,
@@ -65,10 +65,6 @@ export function firstCharacter(source: SourceText): string {
   return "";
 }
 
-function isObject(value: unknown): boolean {
-  return typeof value === "object" && value !== null;
-}
-
 function parseRow(source: SourceText, line: number, json: string): JsonRow {
   try {
     return JSON.parse(json) as JsonRow;
@@ -99,7 +95,6 @@ function* objectTexts(source: SourceText, isArray: boolean): Generator<{ line: n
   let isInString = false;
   let isEscaped = false;
   let begun = "";
-  const notClosed = (): Error => source.invalid(lineOfRow, "the row is not closed", "Complete the row.");
   for (const chunk of source.chunks()) {
     let start = 0;
     for (let at = 0; at < chunk.length; at++) {
@@ -132,7 +127,7 @@ function* objectTexts(source: SourceText, isArray: boolean): Generator<{ line: n
     if (begun.length > maxRowBytes)
       throw source.invalid(lineOfRow, "the row is not closed within 16 MiB", "Complete the row, or shorten it.");
   }
-  if (depth > 0) throw notClosed();
+  if (depth > 0) throw source.invalid(lineOfRow, "the row is not closed", "Complete the row.");
   if (isArray && expected !== "the end of the file")
     throw source.invalid(line, "the file ends before its array is closed", "Check that the file is complete.");
 }

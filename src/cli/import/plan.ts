@@ -20,8 +20,6 @@ export interface ImportOptions {
   readonly keepMs: number | undefined;
   readonly isAgain: boolean;
   readonly skipsUncertain: boolean;
-  /** Gets each row of the file. */
-  visit(row: SourceRow): void;
 }
 
 export interface ImportPlan {
@@ -41,11 +39,11 @@ export function defaultProgressPath(file: string, { target }: UrlTemplate): stri
   return `${file}.${createHash("sha256").update(target).digest("hex").slice(0, 8)}.progress`;
 }
 
-/** Errors: MK_IMPORT_INVALID, MK_IMPORT_UNSAFE. */
-export function planImport(options: ImportOptions): ImportPlan {
+/** `visit` gets each row of the file. Errors: MK_IMPORT_INVALID, MK_IMPORT_UNSAFE. */
+export function planImport(options: ImportOptions, visit: (row: SourceRow) => void): ImportPlan {
   const { text, url, progressPath, isAgain } = options;
   const earlier = readEarlier(options);
-  const scan = scanRows(options, earlier);
+  const scan = scanRows(options, earlier, visit);
   // Another process may have begun, or even ended, while the file was read.
   const latest = readEarlier(options);
   if (JSON.stringify([latest?.facts, latest?.counts]) !== JSON.stringify([earlier?.facts, earlier?.counts]))
@@ -113,7 +111,11 @@ interface RowScan {
   readonly expired: { count: number; readonly lines: number[]; sinceMs: number };
 }
 
-function scanRows({ source, visit, keepMs }: ImportOptions, earlier: ImportProgress | undefined): RowScan {
+function scanRows(
+  { source, keepMs }: ImportOptions,
+  earlier: ImportProgress | undefined,
+  visit: (row: SourceRow) => void,
+): RowScan {
   const { next = 0, digest: earlierDigest = 0 } = earlier?.counts ?? {};
   const expired = { count: 0, lines: [] as number[], sinceMs: Infinity };
   let rows = 0;

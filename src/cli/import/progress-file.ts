@@ -4,7 +4,7 @@
  * *uncertain*, and only they are sent twice (K10). Snapshots are synced, and the lines behind them are not.
  */
 import { closeSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { MaceKenError, messageOf, unlessThrown } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { retryWhileHeld, syncParent } from "../../system/files.ts";
@@ -215,12 +215,8 @@ export class ImportProgress {
 /** The values of the lines before the first one that a crash has torn. */
 function wholeLines(text: string): unknown[] {
   const values: unknown[] = [];
-  for (const line of text.split("\n").slice(0, -1)) {
-    try {
-      values.push(JSON.parse(line));
-    } catch {
-      break;
-    }
-  }
+  unlessThrown(SyntaxError, () => {
+    for (const line of text.split("\n").slice(0, -1)) values.push(JSON.parse(line));
+  });
   return values;
 }

@@ -1,3 +1,7 @@
+/**
+ * Sends a command to the node if it is running, and otherwise carries it out on the data directory: answers questions from
+ * what is on disk, and adds changes to the log.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { sendChecked } from "../../node/operators/release-check.ts";

@@ -1,3 +1,7 @@
+/**
+ * Asks nodes to search for a word, each at its own dashboard: for `maceken find`, and for the dashboard's page, so it runs in a browser
+ * too. Addresses and tokens come from the operator. A node's answer only adds names of peers, and is not trusted.
+ */
 import { isName } from "../../base/address.ts";
 import type { Findings, Hit, HitKind } from "../../observe/state/hits.ts";
 import { unlessThrown } from "../../base/error.ts";

@@ -181,13 +181,12 @@ export class FaultInjection {
   /** Something that is no node connects to the node's port for peers, and sends `length` random bytes. */
   #stranger(node: string, length: number): void {
     const { network, timeline } = this.#ports;
-    const stranger = network.stranger(node);
-    if (stranger === undefined) return;
+    const say = network.stranger(node);
+    if (say === undefined) return;
     const bytes = Uint8Array.from({ length }, () => timeline.choices.choose(256, "noise"));
     // Now and then, the noise begins with a plausible frame length.
     if (timeline.choices.choose(2, "noise") === 0) bytes.set([Math.min(255, length), 0, 0, 0].slice(0, length));
-    stranger.say(bytes);
-    stranger.leave();
+    say(bytes);
   }
 
   #noSpace(machine: SimulatedMachine, freeBytes: number, ms: number): void {

@@ -62,19 +62,8 @@ export type PlannedFault = { readonly atMs: number } & (
  */
 export type FaultKind = PlannedFault["kind"];
 
-/**
- * Faults that an app cannot notice. In a "move", a process stops cleanly and another one goes on. It is drawn only for the parts of a node.
- * @example
- * await simulate(shop, {
- *   faults: maskedFaults.filter((kind) => kind !== "power loss"),
- * });
- */
-export const maskedFaults: readonly FaultKind[] = [
-  "crash",
-  "power loss",
-  "pause",
-  "suspend",
-  "clock jump",
+/** The faults of connections. They are not drawn in a world with a single node. */
+const ofLinks: readonly FaultKind[] = [
   "partition",
   "one-way partition",
   "reset",
@@ -84,12 +73,26 @@ export const maskedFaults: readonly FaultKind[] = [
   "lossy link",
   "clogged link",
   "small reads",
+];
+
+const diskErrors: readonly FaultKind[] = ["slow disk", "failed sync", "failed write", "failed read", "no space"];
+const deaths: readonly FaultKind[] = ["crash", "power loss"];
+const ofClocks: readonly FaultKind[] = ["pause", "suspend", "clock jump"];
+const losses: readonly FaultKind[] = ["old backup", "restored backup", "lost disk"];
+
+/**
+ * Faults that an app cannot notice. In a "move", a process stops cleanly and another one goes on. It is drawn only for the parts of a node.
+ * @example
+ * await simulate(shop, {
+ *   faults: maskedFaults.filter((kind) => kind !== "power loss"),
+ * });
+ */
+export const maskedFaults: readonly FaultKind[] = [
+  ...deaths,
+  ...ofClocks,
+  ...ofLinks,
   "stranger",
-  "slow disk",
-  "failed sync",
-  "failed write",
-  "failed read",
-  "no space",
+  ...diskErrors,
   "lost answers",
   "move",
 ];
@@ -100,25 +103,13 @@ export const maskedFaults: readonly FaultKind[] = [
  * @example
  * await simulate(shop, { faults: [...maskedFaults, ...unmaskedFaults] });
  */
-export const unmaskedFaults: readonly FaultKind[] = ["departure", "old backup", "restored backup", "lost disk"];
+export const unmaskedFaults: readonly FaultKind[] = ["departure", ...losses];
 
 /**
  * Faults that have no meaning without disks. Crashes are among them, because a process restarts from the data on its
  * disk.
  */
-export const faultsOfDisks: ReadonlySet<FaultKind> = new Set<FaultKind>([
-  "crash",
-  "power loss",
-  "slow disk",
-  "failed sync",
-  "failed write",
-  "failed read",
-  "no space",
-  "old backup",
-  "restored backup",
-  "lost disk",
-  "move",
-]);
+export const faultsOfDisks: ReadonlySet<FaultKind> = new Set([...deaths, ...diskErrors, ...losses, "move"]);
 
 /**
  * How often each kind is drawn; default 1. Crashes and power losses are the most frequent, because most can go wrong
@@ -147,7 +138,9 @@ export function drawPlan(
   choices: ChoiceSource,
   { nodes, parts = [], kinds, horizonMs, maxFaults }: PlanOptions,
 ): PlannedFault[] {
-  const usable = kinds.filter((kind) => (kind === "move" ? parts.length > 0 : nodes.length > 1 || !ofLinks.has(kind)));
+  const usable = kinds.filter((kind) =>
+    kind === "move" ? parts.length > 0 : nodes.length > 1 || !ofLinks.includes(kind),
+  );
   const weighted = usable.flatMap((kind) => Array.from({ length: weights[kind] ?? 1 }, () => kind));
   if (weighted.length === 0) return [];
   const count = choices.choose(maxFaults + 1, "plan");
@@ -157,18 +150,6 @@ export function drawPlan(
   });
   return plan.sort((a, b) => a.atMs - b.atMs);
 }
-
-const ofLinks: ReadonlySet<FaultKind> = new Set<FaultKind>([
-  "partition",
-  "one-way partition",
-  "reset",
-  "half-open",
-  "bit flip",
-  "slow link",
-  "lossy link",
-  "clogged link",
-  "small reads",
-]);
 
 function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly string[], horizonMs: number): PlannedFault {
   const atMs = between(choices, 0, horizonMs, "plan");

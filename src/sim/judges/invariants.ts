@@ -24,10 +24,20 @@ import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import { noHandlerThrows } from "../world/world-definition.ts";
 import { listedHandler } from "../world/handlers.ts";
 
+/** Coverage of the runs, from which the verdict names the properties and handlers that were never reached. */
+export interface Seen {
+  /** `sometimes` properties that have held. */
+  readonly reached: Set<string>;
+  /** Handlers that have run, such as `bank.transfer`, and those that there are. */
+  readonly ran: Set<string>;
+  readonly handlers: Set<string>;
+  readonly failedCalls: FailedCalls;
+}
+
 export interface InvariantPorts {
   readonly timeline: Timeline;
   readonly history: TurnHistory;
-  machine(node: string): SimulatedMachine | undefined;
+  readonly machines: ReadonlyMap<string, SimulatedMachine>;
   violated(property: string, what: string): void;
   readonly begins: TapListener["begins"];
   readonly committed: TapListener["ran"];
@@ -35,9 +45,7 @@ export interface InvariantPorts {
   settled(): void;
   /** A process of the node has run its first turn. */
   started(): void;
-  /** Filled with the handlers that run, if somebody wants to know. */
-  readonly ran: Set<string> | undefined;
-  readonly failedCalls: FailedCalls | undefined;
+  readonly seen: Seen | undefined;
   /** False after a node has lost data or gone back to an old backup: then message numbers begin again. */
   areChannelsIntact(): boolean;
 }
@@ -70,8 +78,8 @@ export class InvariantWatch implements TapListener {
   #peer(name: string): Peer | undefined {
     let peer = this.#peers.get(name);
     if (peer !== undefined) return peer;
-    const { history, machine: machineOf } = this.#ports;
-    const machine = machineOf(name);
+    const { history, machines } = this.#ports;
+    const machine = machines.get(name);
     const sent = history.channel(this.#machine.name, name);
     if (machine === undefined || sent === undefined) return undefined;
     peer = { machine, sent, received: history.channel(name, this.#machine.name)!, durablyConsumed: 0 };
@@ -101,27 +109,26 @@ export class InvariantWatch implements TapListener {
   }
 
   calledDirectly(handler: string): void {
-    this.#ports.ran?.add(listedHandler(handler, this.#machine.kernel!.view.options.app));
+    this.#ports.seen?.ran.add(listedHandler(handler, this.#machine.kernel!.view.options.app));
   }
 
   callEnded(handler: string, error: unknown): void {
     // At a first start, there is no kernel yet, and only a direct call can fail.
     const app = this.#machine.kernel?.view.options.app;
-    if (app !== undefined) this.#ports.failedCalls?.note(handler, error, app);
+    if (app !== undefined) this.#ports.seen?.failedCalls.note(handler, error, app);
   }
 
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
     const { name } = this.#machine;
     this.#ports.begins(input, consumed, clock);
     const { view } = this.#machine.kernel!;
-    this.#ports.ran?.add(listedHandler(handlerOf(input, view.state), view.options.app));
-    if (this.#ports.timeline.trace !== undefined)
-      this.#words = formatConsumedInput(input, consumed, this.#machine.kernel!.view.state);
+    this.#ports.seen?.ran.add(listedHandler(handlerOf(input, view.state), view.options.app));
+    if (this.#ports.timeline.trace !== undefined) this.#words = formatConsumedInput(input, consumed, view.state);
     const { violated, areChannelsIntact } = this.#ports;
     const disorder = this.#order!.violationBy(input);
     if (disorder !== undefined) violated("messages and timers keep their order", `${name}: ${disorder}`);
     if (consumed.kind === "timer") {
-      const dueAt = this.#machine.kernel?.view.state.timers.get(consumed.id)?.dueAt;
+      const dueAt = view.state.timers.get(consumed.id)?.dueAt;
       if (dueAt !== undefined && dueAt > clock.now)
         violated(
           "K9 a timer is never early",
@@ -135,7 +142,7 @@ export class InvariantWatch implements TapListener {
     if (sent === undefined)
       violated(
         "K3 a message is consumed once",
-        `${name} is about to consume message ${number} of ${consumed.from}, which no surviving turn has sent: ${handlerOf(input, this.#machine.kernel!.view.state)}`,
+        `${name} is about to consume message ${number} of ${consumed.from}, which no surviving turn has sent: ${handlerOf(input, view.state)}`,
       );
     else if (sender.durable < sent.turn)
       violated(

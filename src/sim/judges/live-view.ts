@@ -107,7 +107,7 @@ export class LiveView implements WorldView {
     this.isQuietRead = true;
     if (this.#isRestless || this.#isAwaited()) return false;
     const clients = this.#isBetweenEvents ? this.#clients.filter(({ isWaiting }) => !isWaiting) : this.#clients;
-    return pendingWork(this.#machines.values(), clients, Infinity).size === 0;
+    return pendingWork(this.#machines, clients, Infinity).size === 0;
   }
 
   /**

@@ -5,7 +5,7 @@
 import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Consumed, TappedTurn } from "../machines/kernel-tap.ts";
+import type { Consumed } from "../machines/kernel-tap.ts";
 import { BusyHandlers, livelockRemedy } from "./busy-handlers.ts";
 import { TurnLimit } from "./turn-limit.ts";
 
@@ -14,7 +14,8 @@ const turnsPerCause = 100;
 
 export class OwnWork {
   readonly #node: string;
-  readonly #limit: TurnLimit;
+  /** It has to be told of each turn that was committed. */
+  readonly limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #turns = 0;
   /**
@@ -27,7 +28,7 @@ export class OwnWork {
   /** `state`: returns the node's current state. Errors: MK_USAGE. */
   constructor(node: string, maxTurnsInARow: number | undefined, state: () => NodeState) {
     this.#node = node;
-    this.#limit = new TurnLimit(maxTurnsInARow, () => [state()]);
+    this.limit = new TurnLimit(maxTurnsInARow, () => [state()]);
   }
 
   /** Call it before each turn. Returns the description of a livelock, if this is one. */
@@ -40,14 +41,9 @@ export class OwnWork {
       this.#turns = Math.max(0, this.#turns - turnsPerCause);
       return undefined;
     }
-    if (this.#limit.isNear(++this.#turns)) this.#handlers.add(this.#node, handlerOf(input, state));
-    if (!this.#limit.isLivelock(this.#turns, input, state)) return undefined;
+    if (this.limit.isNear(++this.#turns)) this.#handlers.add(this.#node, handlerOf(input, state));
+    if (!this.limit.isLivelock(this.#turns, input, state)) return undefined;
     return `a livelock: ${this.#node} has kept itself busy for ${this.#turns - 1} turns, with ${this.#handlers.words}. ${livelockRemedy}`;
-  }
-
-  /** Call it after each turn that was committed. */
-  ran(turn: TappedTurn): void {
-    this.#limit.ran(turn);
   }
 
   /**

@@ -16,20 +16,13 @@ export type Pending = ReadonlyMap<string, string>;
  * if they are overdue.
  */
 export function pendingWork(
-  machines: Iterable<SimulatedMachine>,
+  machines: ReadonlyMap<string, SimulatedMachine>,
   clients: Iterable<SimulatedClient>,
   timersWithinMs: number,
 ): Pending {
   const pending = new Map<string, string>();
-  const gone = new Set<string>();
-  const alive: SimulatedMachine[] = [];
-  const known = new Set<string>();
-  for (const machine of machines) {
-    known.add(machine.name);
-    if (machine.hasDeparted) gone.add(machine.name);
-    else alive.push(machine);
-  }
-  for (const machine of alive) addNode(pending, machine, { gone, known }, timersWithinMs);
+  for (const machine of machines.values())
+    if (!machine.hasDeparted) addNode(pending, machine, machines, timersWithinMs);
   for (const client of clients) {
     const call = client.calls[client.answers.length];
     if (call !== undefined && !client.callsDeparted)
@@ -45,7 +38,7 @@ export function pendingWork(
 function addNode(
   pending: Map<string, string>,
   { name, kernel, isReady }: SimulatedMachine,
-  { gone, known }: { readonly gone: ReadonlySet<string>; readonly known: ReadonlySet<string> },
+  machines: ReadonlyMap<string, SimulatedMachine>,
   timersWithinMs: number,
 ): void {
   if (kernel === undefined || !isReady) {
@@ -56,11 +49,11 @@ function addNode(
   if (kernel.view.durable < kernel.view.executed)
     pending.set(`durable ${name} ${kernel.view.executed}`, `turn ${kernel.view.executed} of ${name} is not durable`);
   for (const { peer, sent, acknowledged, executed, inbox } of kernel.view.channels.all()) {
-    if (gone.has(peer)) continue;
+    if (machines.get(peer)?.hasDeparted === true) continue;
     if (sent > acknowledged)
       pending.set(
         `message ${name} ${peer} ${acknowledged + 1}`,
-        known.has(peer)
+        machines.has(peer)
           ? `message ${acknowledged + 1} of ${name} to ${peer} is not acknowledged`
           : `${name} waits for ${peer}, which is not in this world`,
       );

@@ -131,7 +131,7 @@ export class PropertyWatch {
   }
 
   /** Call it at the end of the run, when no more events are expected. `why`: added to what has not come true. */
-  end(why = ""): void {
+  end(why: string): void {
     this.#view.betweenEvents(() => this.#end(why));
   }
 

@@ -15,9 +15,10 @@ import type { SimulatedProcess } from "../machines/simulated-process.ts";
 import type { TimedCall } from "../world/linearizability.ts";
 import { formatOutcome } from "../world/format-values.ts";
 import type { Timeline } from "../time/timeline.ts";
-import type { ClientCall } from "../world/world-definition.ts";
+import { askedName } from "../world/keys-of-kinds.ts";
+import { kindOfCall, memberWith, namesOfParts } from "../world/members.ts";
+import type { ClientCall, WorldDefinition } from "../world/world-definition.ts";
 import { allClasses } from "../../heap/classes/class-registry.ts";
-import type { AppDefinition } from "../../service/app.ts";
 import { entryOf } from "../../service/message-table.ts";
 
 export interface ClientPorts {
@@ -25,17 +26,8 @@ export interface ClientPorts {
   /** The session's name. */
   readonly id: string;
   readonly name: string;
-  /** The machines of a node: one for each part. */
-  parts(node: string): readonly SimulatedMachine[];
-  /** The machine that has the service of the call. */
-  owner(call: EncodedCall): SimulatedMachine;
-  /**
-   * The name of the call's service as a request from outside gives it, which for a key differs from the stored name.
-   */
-  askedName(call: EncodedCall): string;
-  appOf(call: EncodedCall): AppDefinition;
-  /** The kind of the key that is called, if it has one. */
-  kindOf(call: EncodedCall): string | undefined;
+  readonly definition: WorldDefinition;
+  readonly machines: ReadonlyMap<string, SimulatedMachine>;
   /** The longest time between an answer and the next call. */
   thinkMs(): number;
   /**
@@ -46,8 +38,6 @@ export interface ClientPorts {
   violated(property: string, what: string): void;
   /** Called after each new answer. */
   answered(): void;
-  /** Given if the calls depend on the answers: the call after these. */
-  nextCall?(answers: readonly Outcome<unknown>[]): ClientCall | undefined;
 }
 
 export interface EncodedCall {
@@ -93,8 +83,14 @@ export class SimulatedClient {
   }
 
   #addNextCall(): void {
-    const next = this.#ports.nextCall?.(this.answers);
+    const { definition } = this.#ports;
+    const next = definition.programs.has(this.name) ? definition.nextCall(this.name, this.answers) : undefined;
     if (next !== undefined) this.calls.push(encoded(next));
+  }
+
+  /** The machine that has the service of the call. */
+  #ownerOf({ node, service }: EncodedCall): SimulatedMachine {
+    return this.#ports.machines.get(memberWith(this.#ports.definition.nodes, node, service))!;
   }
 
   get made(): ClientCall[] {
@@ -106,7 +102,7 @@ export class SimulatedClient {
     const asked = this.waitsSinceMs;
     return this.calls.flatMap((call, at) => {
       const askedAtMs = this.times[at]?.askedAtMs ?? (at === this.answers.length ? asked : undefined);
-      const isOfKind = service !== undefined && this.#ports.kindOf(call) === service;
+      const isOfKind = service !== undefined && kindOfCall(this.#ports.definition.nodes, call) === service;
       if (askedAtMs === undefined || !(isOfKind || call.service === (service ?? call.service))) return [];
       const key = isOfKind ? call.service : undefined;
       const noted = { client: this.name, method: call.method, args: valuesOf(call.args), key, askedAtMs };
@@ -130,7 +126,7 @@ export class SimulatedClient {
   get isWaiting(): boolean {
     const handling = this.#handling;
     if (handling?.isDead !== false || handling.kernel.view.waitingRequests > 0) return false;
-    const { name, kernel } = this.#ports.owner(this.calls[this.#number - 1]!);
+    const { name, kernel } = this.#ownerOf(this.calls[this.#number - 1]!);
     if (name === handling.name) return true;
     const known = kernel?.view.state.keys.get(sessionKey(this.id, this.#number));
     return known?.outcome === null && known.answer === undefined;
@@ -139,7 +135,7 @@ export class SimulatedClient {
   /** Whether the client's next call is for a node that has departed. */
   get callsDeparted(): boolean {
     const call = this.calls[this.answers.length];
-    return call !== undefined && this.#ports.owner(call).hasDeparted;
+    return call !== undefined && this.#ownerOf(call).hasDeparted;
   }
 
   start(): void {
@@ -157,11 +153,13 @@ export class SimulatedClient {
   }
 
   #ask(): void {
-    const { timeline, parts, owner } = this.#ports;
+    const { timeline, definition, machines } = this.#ports;
     const call = this.calls[this.#number - 1]!;
-    if (owner(call).hasDeparted) return;
-    const all = parts(call.node);
-    const process = all[all.length === 1 ? 0 : timeline.choices.choose(all.length, "which part")]!.reached();
+    if (this.#ownerOf(call).hasDeparted) return;
+    const parts = namesOfParts(definition.nodes, call.node);
+    const process = machines
+      .get(parts[parts.length === 1 ? 0 : timeline.choices.choose(parts.length, "which part")]!)!
+      .reached();
     if (process === undefined) return this.#retryLater();
     this.#asked = process;
     const number = this.#number;
@@ -169,7 +167,7 @@ export class SimulatedClient {
       this.#handling = process;
       process.driver!.submit(
         {
-          service: this.#ports.askedName(call),
+          service: askedName(definition.nodes.get(call.node)!.app, call.service),
           method: call.method,
           args: valuesOf(call.args),
           via: "client",
@@ -208,7 +206,7 @@ export class SimulatedClient {
       const difference = graphDifference(this.answers.at(-1), copy, "the answer");
       const call = this.calls[number - 1]!;
       // An erasure deletes the answers that its keys have given.
-      if (difference !== undefined && !isErasedOutcome(outcome) && !mayReadAgain(this.#ports.appOf(call), call))
+      if (difference !== undefined && !isErasedOutcome(outcome) && !mayReadAgain(this.#ports.definition, call))
         this.#ports.violated("K10 an answer does not change", `call ${number} of ${this.name}: ${difference}`);
     } else {
       this.answers.push(copy);
@@ -226,8 +224,8 @@ export class SimulatedClient {
 }
 
 /** Only a running node knows the class of a service without a kind, so any class counts. The reference run finds a write that has run twice. */
-function mayReadAgain({ kinds }: AppDefinition, { service, method }: EncodedCall): boolean {
-  const kind = kinds.keyOf(service)?.kind;
+function mayReadAgain({ nodes }: WorldDefinition, { node, service, method }: EncodedCall): boolean {
+  const kind = nodes.get(node)!.app.kinds.keyOf(service)?.kind;
   return (kind === undefined ? allClasses() : [kind]).some(({ type }) => entryOf(type, method)?.readOnly === true);
 }
 

@@ -279,9 +279,7 @@ export class MemoryDisk implements Disk {
     return this.copiesOnWrite ? Math.max(0, this.capacityBytes - this.usedBytes) : Infinity;
   }
 
-  crc32(bytes: Uint8Array, seed: number, start: number, end: number): number {
-    return crc32(bytes, seed, start, end);
-  }
+  readonly crc32: Disk["crc32"] = crc32;
 
   zeros(bytes: Uint8Array): boolean {
     return bytes.every((byte) => byte === 0);

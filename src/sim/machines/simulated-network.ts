@@ -27,18 +27,14 @@ export interface Link {
   maxReadBytes: number;
 }
 
-function perfectLink(from: string, to: string): Link {
-  return {
-    from,
-    to,
-    latencyMs: 0,
-    jitterMs: 0,
-    lossPerMille: 0,
-    bytesPerMs: Infinity,
-    blocked: 0,
-    maxReadBytes: Infinity,
-  };
-}
+const perfectLink = {
+  latencyMs: 0,
+  jitterMs: 0,
+  lossPerMille: 0,
+  bytesPerMs: Infinity,
+  blocked: 0,
+  maxReadBytes: Infinity,
+};
 
 /** Receives the events of the network: the transport of a process. */
 export interface Listener extends EventOwner {
@@ -173,7 +169,7 @@ export class SimulatedNetwork {
   link(from: string, to: string): Link {
     const links = this.#links.get(from);
     assert(links !== undefined && from !== to && this.#links.has(to), "a link joins two nodes of the world");
-    return links.getOrInsertComputed(to, () => ({ ...perfectLink(from, to), ...this.#usual }));
+    return links.getOrInsertComputed(to, () => ({ from, to, ...perfectLink, ...this.#usual }));
   }
 
   *links(): Iterable<Link> {
@@ -253,20 +249,18 @@ export class SimulatedNetwork {
     });
   }
 
-  /** A connection from something that is not a node. The caller can only send bytes on it, and close it. */
-  stranger(node: string): { say(bytes: Uint8Array): void; leave(): void } | undefined {
+  /** A connection from something that is not a node. Returns the function that sends bytes on it, and then closes it. */
+  stranger(node: string): ((bytes: Uint8Array) => void) | undefined {
     const target = this.#listening.get(node);
     if (target === undefined || target.isDead) return undefined;
-    const far = new End(target, perfectLink(node, ""));
+    const far = new End(target, { from: node, to: "", ...perfectLink });
     far.other = far;
     this.#timeline.after(0, target, () => target.accepted(far));
-    return {
-      say: (bytes) => {
-        this.#timeline.after(1, target, () => {
-          if (!far.isClosed) target.read(far, bytes);
-        });
-      },
-      leave: () => void this.#timeline.after(2, target, () => this.#notifyClosed(far)),
+    return (bytes) => {
+      this.#timeline.after(1, target, () => {
+        if (!far.isClosed) target.read(far, bytes);
+      });
+      this.#timeline.after(2, target, () => this.#notifyClosed(far));
     };
   }
 
@@ -304,11 +298,8 @@ export class SimulatedNetwork {
 
   #arrive(end: End): void {
     const stream = end.outgoing;
-    if (stream.arrived > 0 || stream.link.blocked > 0 || end.other.isPaused) {
-      stream.arrived++;
-      return;
-    }
-    this.#readOne(end);
+    if (stream.arrived > 0 || stream.link.blocked > 0 || end.other.isPaused) stream.arrived++;
+    else this.#readOne(end);
   }
 
   #readOne(end: End): void {

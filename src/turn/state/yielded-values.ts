@@ -21,7 +21,7 @@ import { type EffectState, type ReplyState, turnOf } from "./node-state.ts";
 export interface Batch {
   readonly values: readonly unknown[];
   readonly isLast: boolean;
-  /** Only in simulations and checks: what the declared effect has still to yield (sim/world/yielded-outcomes.ts). */
+  /** Only in simulations and checks: what the declared effect has still to yield (sim/world/chosen-outcomes.ts). */
   readonly plan?: unknown;
 }
 
