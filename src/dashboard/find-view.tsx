@@ -192,13 +192,7 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
   );
 }
 
-interface AddressFormProps {
-  readonly node: string;
-  readonly address: string | null;
-  again(): void;
-}
-
-export function AddressForm({ node, address, again }: AddressFormProps) {
+export function AddressForm({ node, address, again }: { node: string; address: string | null; again(): void }) {
   const [mistake, setMistake] = useState("");
   const keep = (event: SubmitEvent): void => {
     const form = event.currentTarget as HTMLFormElement;

@@ -13,13 +13,7 @@ function refusal(reason: string): Error {
   return new AnsweredError({ code: "MK_USAGE", message: `The call cannot be redone: ${shownWithKeys(reason)}.` });
 }
 
-interface RedoButtonProps {
-  readonly id: number | string;
-  readonly about: string;
-  done(): Promise<void>;
-}
-
-export function RedoButton({ id, about, done }: RedoButtonProps) {
+export function RedoButton({ id, about, done }: { id: number | string; about: string; done(): Promise<void> }) {
   const popup = useRef<HTMLDialogElement>(null);
   const [plan, setPlan] = useState<RedoReport>();
   const { isBusy, error, run } = useAction();

@@ -5,8 +5,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { span } from "../base/span.ts";
 import { sharedClockNs } from "../base/timers-node.ts";
-import { BusyHandlers, livelockRemedy } from "../sim/judges/busy-handlers.ts";
-import { TurnLimit } from "../sim/judges/turn-limit.ts";
+import { BusyHandlers, livelockRemedy, TurnLimit } from "../sim/judges/turn-limit.ts";
 import { handlerOf, type TurnInput } from "../turn/contract/turn-input.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 

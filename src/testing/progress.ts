@@ -39,12 +39,6 @@ type Goal =
   | { readonly kind: "time"; readonly atMs: number }
   | { readonly kind: "state"; readonly holds: () => boolean };
 
-interface Task {
-  readonly goal: Goal;
-  resolve(): void;
-  reject(error: unknown): void;
-}
-
 /**
  * After this many events the system yields to the event loop, so that the test runner gets a chance, for example to report that
  * a test takes too long.
@@ -55,7 +49,7 @@ export class Progress {
   readonly #timeline: Timeline;
   readonly #surroundings: Surroundings;
   #atMs = 0;
-  readonly #tasks: Task[] = [];
+  readonly #tasks: { readonly goal: Goal; resolve(): void; reject(error: unknown): void }[] = [];
   #isRoundScheduled = false;
   #isYielding = false;
   #isOver = false;

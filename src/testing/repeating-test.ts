@@ -55,7 +55,10 @@ test(${title}, async () => {
 `;
   }
   const taken = stepsIn(found, steps);
-  const lines = taken.flatMap(({ code }, at) => [...(found.hasPauses ? pauseBefore(taken, at) : []), code]);
+  const lines = taken.flatMap(({ code }, at) => {
+    const ms = found.hasPauses ? pauseOf(taken, at) : 0;
+    return ms === 0 ? [code] : [`await system.advance("${ms} ms");`, code];
+  });
   return `import { test } from "node:test";
 import { startSystem } from "maceken/testing";
 import world from ${world};
@@ -227,11 +230,6 @@ async function fails(
 
 function pauseOf(steps: readonly Step[], at: number): number {
   return at === 0 ? 0 : Math.round(steps[at]!.atMs) - Math.round(steps[at - 1]!.atMs);
-}
-
-function pauseBefore(steps: readonly Step[], at: number): string[] {
-  const ms = pauseOf(steps, at);
-  return ms === 0 ? [] : [`await system.advance("${ms} ms");`];
 }
 
 /** The time from the last step to some time after the violation. */

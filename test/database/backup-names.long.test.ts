@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { removeNames } from "#maceken/cli/data/backup-blanks.js";
+import { removeNames } from "#maceken/cli/data/backup-copy.js";
 import { readCopy } from "#maceken/database/read-copy.js";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";

@@ -591,7 +591,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   cluster: ["child", "kept-sources", "launch", "parent", "parent-link", "part-messages", "spare-link", "supervisor"],
   sim: [
-    "busy-handlers",
     "choices",
     "chosen-outcomes",
     "closure",

@@ -4,9 +4,9 @@
  * are needed for a verdict. Further ones follow as far as a budget goes, which counts turns, so that it is the same on every machine.
  *
  * The verdict also needs the search to have *looked*: at each message that can start work, and at each wait that the
- * commit can reach (unreached.ts).
+ * commit can reach.
  */
-import { watchResumedFrames } from "../../async/call-frame.ts";
+import { watchResumedFrames, type CallFrame, type FunctionFacts } from "../../async/call-frame.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
 import { installTraps } from "../../sim/time/turn-traps.ts";
 import { noHandlerThrows } from "../../sim/world/world-definition.ts";
@@ -14,7 +14,7 @@ import { isMismatch } from "../../turn/state/mismatches.ts";
 import { formatOrder, ordersOf } from "../deploy/advice.ts";
 import type { Deployment, GivenApp } from "../deploy/deployment.ts";
 import type { RaceSearch } from "../generate/find-races.ts";
-import { type LeftOut, Operations, refusedArguments } from "../generate/operations.ts";
+import { type LeftOut, Operations, refusedArguments, type ModelMessage } from "../generate/operations.ts";
 import { deployedIn, type Finding } from "../generate/scenario.ts";
 import { formatClientCall } from "../generate/serializability.ts";
 import { clientNames, Workbench } from "../generate/workbench.ts";
@@ -25,12 +25,19 @@ import {
   parametersAreKept,
   startIsAcceptedAtOnce,
 } from "../verdict/deployment-plan.ts";
-import { ChangedCode } from "./changed-code.ts";
+import { ChangedCode, type WaitSite } from "./changed-code.ts";
 import type { RealCall } from "./real-calls.ts";
 import { RunEnds } from "./run-ends.ts";
 import { callStepsOf, type DeployedRun, Runner } from "./runs-with-starts.ts";
 import { type Script, Scripts } from "./scripts.ts";
-import { PassedAwaits, unreachedEffects, unreachedMessages, unreachedWaits } from "./unreached.ts";
+import { fileURLToPath } from "node:url";
+import { rejected } from "../../async/durable-promise.ts";
+import { fileOf } from "../../async/passages.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { Rejection } from "../../base/rejection.ts";
+import { entryOf } from "../../service/message-table.ts";
+import { changeOfParameters, parametersOfEffect } from "../../service/parameters.ts";
+import type { SourceLocation } from "../verdict/source-location.ts";
 
 export interface CommitOptions extends WatchOptions {
   /** The search stops at this many states. Further scripts get a hundredth of them. */
@@ -237,6 +244,7 @@ class CommitSearch {
     return drift === undefined ? undefined : findingOf(run, listsAreRight, drift);
   }
 
+  /** What the verdict needs and the search has not looked at: messages, waits, and effects with other parameters. */
   #unreached(): LeftOut[] {
     const { messages } = this.#old;
     const waits = this.#code.waitsToReach(messages.map(({ method }) => method));
@@ -290,4 +298,60 @@ function findingOf(run: DeployedRun, property: string, what: string): Finding {
   const clients = calls.map(({ client }) => (clientNames as readonly string[]).indexOf(client!));
   const scenario = { setup: [], calls: calls.map(({ call }) => call!), clients, effectsFail: true };
   return { property, what, scenario, path: run.path };
+}
+
+/** The lines of the awaits that functions have come past. */
+class PassedAwaits {
+  readonly #lines = new Map<FunctionFacts, Set<number>>();
+
+  /** A function that passes an error on, or crashes on a generated value, has not shown what comes after its await. */
+  readonly note = ({ $facts, $result: { state, value } }: CallFrame, at: number, ok: boolean): void => {
+    if (state === rejected && !(ok && (value instanceof Rejection || value instanceof MaceKenError))) return;
+    this.#lines.getOrInsertComputed($facts, () => new Set()).add($facts.lines[at]!);
+  };
+
+  *[Symbol.iterator](): Iterator<Omit<SourceLocation, "name">> {
+    for (const [facts, lines] of this.#lines)
+      for (const line of lines) yield { file: fileOf(facts).replace(/^file:.*/s, (url) => fileURLToPath(url)), line };
+  }
+}
+
+function unreachedMessages(messages: readonly ModelMessage[], code: ChangedCode, scripts: Scripts): LeftOut[] {
+  return messages.flatMap((message) => {
+    const { name, target, method, isForPeers, parameterNames } = message;
+    if (isForPeers || scripts.accepted.has(name) || entryOf(target.type, method)!.readOnly === true) return [];
+    if (!code.mayStartWork(message) && !code.affects(message)) return [];
+    const schemas = parameterNames.map((each) => `SCHEMA.meta({ examples: [${each.replace("?", "").toUpperCase()}] })`);
+    const remedy = `. Give values that it accepts, in ${target.type.name}.messages: ${method}: { args: [${schemas.join(", ")}] }`;
+    const refusal = scripts.refusals.has(name) ? `: ${scripts.refusals.get(name)}` : "";
+    return { what: name, why: `no call was accepted${refusal}${schemas.length === 0 ? "" : remedy}` };
+  });
+}
+
+function unreachedWaits(
+  waits: readonly WaitSite[],
+  awaits: PassedAwaits,
+  others: Iterable<SourceLocation>,
+  { copy }: Deployment,
+): LeftOut[] {
+  const isPassed = ({ isAwait, file, firstLine, lastLine }: WaitSite): boolean =>
+    [...(isAwait ? awaits : others)].some(
+      (each) => each.file === file && each.line >= firstLine && each.line <= lastLine,
+    );
+  const names = waits.flatMap((wait) =>
+    isPassed(wait) ? [] : `the wait of ${wait.title} in ${copy.withoutFolder(wait.file)}:${wait.line}`,
+  );
+  return Array.from(new Set(names), (what) => ({ what, why: "no run has come past it" }));
+}
+
+function unreachedEffects(apps: readonly GivenApp[], { earlierApps }: Deployment, scripts: Scripts): LeftOut[] {
+  return earlierApps.flatMap((old) => {
+    const { effects, renamedParameters } = apps.find(({ name }) => name === old.name)!.app;
+    return Object.entries(old.app.effects).flatMap(([name, effect]) => {
+      if (!Object.hasOwn(effects, name) || scripts.requested.has(name)) return [];
+      const [before, now] = [parametersOfEffect(effect), parametersOfEffect(effects[name]!)];
+      if (changeOfParameters(before, now, renamedParameters[name]) === undefined) return [];
+      return { what: `the effect ${name}`, why: "it has other parameters, and no run has requested it" };
+    });
+  });
 }

@@ -12,7 +12,7 @@ import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { differingColumns, formatFact, leavesOf, withoutNumbers } from "../generate/facts.ts";
 import type { ModelOperation, Operations } from "../generate/operations.ts";
 import { formatClientCall } from "../generate/serializability.ts";
-import { isTargetOf, keyOfCall, servicesToCall } from "../generate/targets.ts";
+import { isTargetOf, keyOfCall, mustBeCreated, servicesToCall } from "../generate/targets.ts";
 import { Trials } from "../generate/trials.ts";
 import { answerRoot, noHints, type SeenValue } from "../generate/values.ts";
 import { callKey } from "../generate/workbench.ts";
@@ -222,8 +222,7 @@ export class Scripts {
       .map((call) => ({ ...call, node: target.node }));
     const made = this.#trials.candidates(operation, { state: run.state, seen: this.#seenIn(run, operation) });
     const { state } = this.#runner.bench.nodeStates(run.state).find((node) => node.name === target.node)!;
-    const creates = (each: string): boolean => entryOf(target.type, each)?.creates === true;
-    const needsKey = !creates(method) && Object.keys(target.type.messages!).some(creates);
+    const needsKey = entryOf(target.type, method)?.creates !== true && mustBeCreated(target);
     const services = servicesToCall(target, noHints, state);
     const withRealArguments = real
       .filter((call) => isTargetOf(target, call))

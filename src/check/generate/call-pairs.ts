@@ -61,7 +61,10 @@ export class PairSearch {
           yield this.#judgeLoneWait(seed, trial);
         else usable.push(trial);
       }
-      for (const trial of usable) this.#record(trial);
+      for (const { operation, call, isRefused } of usable) {
+        this.#calls.getOrInsert(operation.name, new Map()).set(callKey(call), call);
+        if (!isRefused) this.#succeeded.add(operation);
+      }
       const hasTimers = this.bench.moves(seed.state).length > 0;
       for (const [at, one] of usable.entries()) {
         // A timer of the seed state can race with a single call.
@@ -70,11 +73,6 @@ export class PairSearch {
       }
       yield undefined;
     }
-  }
-
-  #record({ operation, call, isRefused }: Trial): void {
-    this.#calls.getOrInsert(operation.name, new Map()).set(callKey(call), call);
-    if (!isRefused) this.#succeeded.add(operation);
   }
 
   /** A call that makes a handler throw without any other call. */

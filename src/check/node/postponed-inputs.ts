@@ -8,6 +8,7 @@ import { keptFor } from "../../turn/work/set-aside.ts";
 import { incompleteParts } from "../../lists/rows/global-rows.ts";
 import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { NodeMoment } from "./node-moment.ts";
 
 /** Whether any input can be postponed in this state. In most worlds that never happens. */
 export function mayPostpone(state: NodeState): boolean {
@@ -21,7 +22,7 @@ export function mayPostpone(state: NodeState): boolean {
  * For each of the node's messages to itself, the lane in which it keeps its order while it waits. Behind the index `lastInOrder`, each owner
  * is a sender of its own.
  */
-export function lanesOfLocal(state: NodeState, lastInOrder: number): string[] {
+function lanesOfLocal(state: NodeState, lastInOrder: number): string[] {
   const lanes = new Set<string>();
   return Array.from(state.local, ([id, message], place) => {
     const input = { kind: "local", id } as const;
@@ -43,4 +44,39 @@ export function isBehindSetAside(input: TurnInput, state: NodeState, peer: strin
 function laneOf(input: TurnInput, state: NodeState, peer = ""): string {
   const handler = handlerOf(input, state);
   return `${peer} to ${splitHandler(handler).service || handler}`;
+}
+
+/**
+ * The indexes of the node's messages to itself that can run next: each that is both the oldest of its sending owner and the oldest for its
+ * service, as in kernel/waiting/message-queue.ts. `hasTurn` is undefined if no message can be postponed in this state.
+ */
+export function runnableLocal(moment: NodeMoment, hasTurn: ((place: number) => boolean) | undefined): number[] {
+  const { node } = moment;
+  node.show(moment);
+  const { size } = node.state.local;
+  if (size === 0) return [];
+  if (hasTurn === undefined && size === 1) return [0];
+  const senders = Array.from(node.state.local.values(), ({ by }) => by);
+  // Stored data may have messages whose senders are unknown. Up to the last of them, there is one order.
+  const lastInOrder = senders.lastIndexOf(undefined);
+  const lanes = hasTurn === undefined ? [] : lanesOfLocal(node.state, lastInOrder);
+  const receivers = node.receiversOfLocal(moment);
+  const busySenders = new Set<string | undefined>();
+  const busyReceivers = new Set<string | undefined>();
+  const waitingLanes = new Set<string>();
+  const runnable: number[] = [];
+  for (const [place, sender] of senders.entries()) {
+    const receiver = receivers[place];
+    if (!busySenders.has(sender) && !busyReceivers.has(receiver)) {
+      if (hasTurn !== undefined && (waitingLanes.has(lanes[place]!) || !hasTurn(place))) {
+        waitingLanes.add(lanes[place]!);
+        continue;
+      }
+      runnable.push(place);
+      if (place <= lastInOrder) break;
+    }
+    busySenders.add(sender);
+    if (receiver !== undefined) busyReceivers.add(receiver);
+  }
+  return runnable;
 }

@@ -6,18 +6,13 @@ import { FailedCalls } from "../../sim/judges/failed-calls.ts";
 import { type CheckGap, type GapKind, gapKinds, gapOf } from "./gaps.ts";
 import type { SourceLocation } from "./source-location.ts";
 
-interface NotedGap {
-  readonly names: Set<string>;
-  readonly places: Set<string>;
-}
-
 export class SearchNotes {
   readonly ran = new Set<string>();
   readonly reached = new Set<string>();
   /** The lines of the program that have set a timer or a callback, or requested an effect. */
   readonly waitLines = new Set<SourceLocation>();
   readonly failedCalls = new FailedCalls();
-  readonly #gaps = new Map<GapKind, NotedGap>();
+  readonly #gaps = new Map<GapKind, { readonly names: Set<string>; readonly places: Set<string> }>();
 
   /**
    * Records a gap. `name` is the field, timer, effect, node or property that it is about, and `location` a line of the

@@ -13,11 +13,6 @@ export interface Key {
   readonly ctrl?: boolean | undefined;
 }
 
-export interface ScreenSize {
-  readonly columns: number;
-  readonly rows: number;
-}
-
 export type ShownSteps = Omit<Counterexample, "clients">;
 
 const help =
@@ -124,7 +119,7 @@ export class ReplayScreen {
   }
 
   /** The lines that fit the screen. The last one explains the keys. */
-  lines({ columns, rows }: ScreenSize): string[] {
+  lines({ columns, rows }: { readonly columns: number; readonly rows: number }): string[] {
     const { property, what, steps, circleFrom, criticalAt } = this.#trace;
     const { node, changes } = steps[this.at]!;
     const listed = Math.max(3, Math.min(steps.length, Math.floor((rows - 6) * listShare)));

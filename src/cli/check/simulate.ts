@@ -105,7 +105,8 @@ async function run(input: CommandInput): Promise<number> {
     ),
   ];
   const again = ["maceken simulate", file, ...flags].join(" ");
-  if (json) await printJson({ ...asJson(result), ...(test === undefined ? {} : { test }) });
+  const { answers, unanswered, ...reported } = result;
+  if (json) await printJson({ ...reported, violation: result.violation ?? null, test });
   else await print(`${asText(result, definition, again, seed)}${test === undefined ? "" : `or as a test:\n\n${test}`}`);
   if (result.violation !== undefined) return exitCode.failure;
   const isComplete = result.unreached.length === 0 && result.alwaysFailed.every(({ isDeclared }) => isDeclared);
@@ -126,10 +127,6 @@ function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<Inte
       line.show(() => `seed ${seed} ${what}; ${done} of ${seeds} done${totals}`);
     },
   };
-}
-
-function asJson({ figures, traceHash, violation, unreached, neverRan, alwaysFailed }: SimulationResult): object {
-  return { figures, traceHash, violation: violation ?? null, unreached, neverRan, alwaysFailed };
 }
 
 function asText(

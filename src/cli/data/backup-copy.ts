@@ -13,13 +13,13 @@ import { ignoring, MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
-import type { Disk } from "../../log/disk/disk.ts";
+import { type Disk, pathIn } from "../../log/disk/disk.ts";
 import { removeTree } from "../../log/disk/disk-node.ts";
-import { listPastFiles } from "../../log/disk/file-names.ts";
+import { listPastFiles, snapshotName } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
-import type { SnapshotProgress } from "../../node/operators/command-row.ts";
+import type { SnapshotProgress, BlanksAnswer } from "../../node/operators/command-row.ts";
 import { waitUntil } from "../../node/process/node-time.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { partDirectory } from "../../node/discovery/parts-directory.ts";
@@ -29,7 +29,6 @@ import { askRunning, reach } from "../command/ask-running.ts";
 import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
-import { removeNames } from "./backup-blanks.ts";
 import { atOneInstant, type CopiedLog, copySorted, flushSorted, planSorted } from "./backup-sorted.ts";
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
 import { mapParts } from "./map-parts.ts";
@@ -38,6 +37,8 @@ import { isOfParts, lockAll, writePartsFile } from "./parts-files.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
 import { installRuntime } from "../../async/install.ts";
+import { withBlanks } from "../../kernel/kernel.ts";
+import { writeSnapshotFile } from "../../log/writing/lone-snapshot.ts";
 
 /** A snapshot writes a plain object in one step, which blocks the node for seconds if it has a million properties. */
 const snapshotTimeoutMs = 60_000;
@@ -350,4 +351,28 @@ function clearPartialParts(disk: Disk, partial: string): void {
 function foreignFile(partial: string, name: string): MaceKenError {
   const message = `${basename(partial)} contains ${name}, which does not come from a backup of this node`;
   return new MaceKenError("MK_DIRECTORY_NOT_EMPTY", message);
+}
+
+/**
+ * A log in PostgreSQL keeps the names of erased properties, so the copy's snapshot gets *blanks* in their place (driver/backup-names.ts).
+ * Call it when the log in `from` has been copied, because the node's answer holds only for the turns before it. Returns the
+ * bytes that the copy has lost, or undefined if it may still have such names. Errors: those of reading and writing a log.
+ */
+export async function removeNames(disk: Disk, from: string, to: string, salt: number): Promise<number | undefined> {
+  // The node may have ended or moved since its log was copied. The backup is valid all the same.
+  const answer = await askRunning(from, { command: "snapshot blanks" }).catch(ignoring());
+  const { turn = Infinity, definitions }: BlanksAnswer = answer ?? {};
+  if (definitions?.length === 0) return 0;
+  return withLogErrors(() => {
+    const snapshot = newestSnapshot(disk, to, salt);
+    if (definitions === undefined || snapshot === null || snapshot.atTurn < turn) return undefined;
+    const blanks = new Map(definitions.map(([shape, text]) => [shape, Buffer.from(text, "base64")]));
+    const { sequence, position, end } = snapshot;
+    const path = pathIn(to, snapshotName(sequence));
+    const chunks = withBlanks(snapshot.chunks(), blanks);
+    writeSnapshotFile(disk, `${path}.tmp`, salt, { sequence, position, chunks, blocks: new Set(snapshot.blocks), end });
+    disk.rename(`${path}.tmp`, path);
+    disk.syncDirectoryNow(to);
+    return snapshot.sizeBytes - newestSnapshot(disk, to, salt)!.sizeBytes;
+  });
 }

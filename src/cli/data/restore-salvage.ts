@@ -17,13 +17,11 @@ import { checkedKeyFiles } from "./named-files.ts";
 import { findCut } from "./parts-cut.ts";
 import { assertComplete, type RestoreSource } from "./restore-report.ts";
 
-export interface Salvaged {
-  readonly sources: readonly RestoreSource[];
-  readonly lost: readonly LostData[];
-}
-
 /** `sources`: all parts, in order. Errors: those of reading a log, whose own damage cannot be skipped. */
-export async function salvage(sources: readonly RestoreSource[], below: string): Promise<Salvaged> {
+export async function salvage(
+  sources: readonly RestoreSource[],
+  below: string,
+): Promise<{ readonly sources: readonly RestoreSource[]; readonly lost: readonly LostData[] }> {
   const disk = new NodeDisk();
   const parts = sources.map((source, index) => ({ source, to: join(below, `part-${index}`), lost: [] as LostData[] }));
   await inEachPart(parts, async ({ source: { directory: from, manifest }, to, lost }) => {

@@ -13,7 +13,6 @@ import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
 import { printJsonItems, printEach } from "./long-output.ts";
-import { runRedo } from "./calls-redo.ts";
 import { Spool } from "./spool.ts";
 import { noSuchCall } from "../../node/operators/cancel-commands.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
@@ -26,7 +25,12 @@ import {
   idsText,
   noteDryRun,
   printCancelled,
+  endedText,
 } from "./by-filter.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { visibleLine } from "../../base/visible-text.ts";
+import type { RedoChoice, RedoReport } from "../../node/operators/redo-command.ts";
+import { formatRedoneStep } from "../../observe/format/phrase.ts";
 
 export const command: CommandSpec = {
   name: "calls",
@@ -115,7 +119,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
   if (isJson) return printJsonItems(calls.drain());
   const deferred = ids.all.length > 0 || isCancel ? [] : await deferredCalls(node, app, filter);
-  await printEach(calls.drain(), callText);
+  const textOf = (call: Call): string => `${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`;
+  await printEach(calls.drain(), (call) => formatNames(textOf(call)));
   if (deferred.length > 0) await print(formatNames(deferred.map(deferredText).join("")));
   else if (calls.count === 0) await print(`no suspended calls${filter === undefined ? "" : " match"}\n`);
 }
@@ -152,10 +157,6 @@ async function matchingCalls(node: AskedNode, filter: WorkFilter): Promise<Cance
 
 type Call = InPart<SuspendedCallReport<EntryId>>;
 
-function callText(call: Call): string {
-  return formatNames(`${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`);
-}
-
 /** Within a part, the calls of sleeping keys come last. */
 function compareCalls({ part: partA = 0, id: a }: Call, { part: partB = 0, id: b }: Call): number {
   if (partA !== partB) return partA - partB;
@@ -189,4 +190,53 @@ async function deferredCalls(
   filter: WorkFilter | undefined,
 ): Promise<readonly DeferredReport[]> {
   return (await node.read("deferred ls", { filter }, { app })).answer.deferred;
+}
+
+/**
+ * Has the node redo the calls, asks again for those whose try still runs, and prints the verdicts. Returns the calls that had ended or
+ * gone on. Errors: MK_USAGE if a call was refused, after the others were redone.
+ */
+async function runRedo(
+  node: AskedNode,
+  targets: readonly CancelTarget[],
+  choice: Omit<RedoChoice, "ids">,
+  isJson: boolean,
+): Promise<readonly CancelTarget[]> {
+  const reports = new Map<CancelTarget, RedoReport>();
+  const { cancelled, ended } = await cancelAll(node, targets, idsOfCall, async (order, ids, targetAt) => {
+    const ask = (chosen: RedoReport["again"]) => order({ command: "calls redo", ...choice, ...chosen });
+    const results = [...(await ask({ ids })).results];
+    for (let [at, report] of results.entries()) {
+      if (report && report.result === "busy")
+        process.stderr.write(`waiting for the running try of ${idsText([targetAt(at)])}\n`);
+      while (report && report.result === "busy") report = (await ask(report.again)).results[0]!;
+      if (report) reports.set(targetAt(at), report);
+      results[at] = report;
+    }
+    return { results: results.map(Boolean) };
+  });
+  const calls = cancelled.map((target) => {
+    const { again: _, ...report } = reports.get(target)!;
+    return { id: target.id, ...(target.part !== undefined && { part: target.part }), ...report };
+  });
+  const refused = calls.filter(({ result }) => result === "refused");
+  const count = calls.length - refused.length;
+  if (isJson) await printReport({ calls, ended: ended.map((target) => idsText([target])) });
+  else {
+    for (const call of calls) {
+      const head = `${idsText([call])}  ${call.result}${call.reason === undefined ? "" : `: ${formatNames(call.reason)}`}`;
+      const lines = [head, ...call.steps.flatMap(formatRedoneStep).map((line) => `    ${line}`)];
+      await print(lines.map((line) => `${visibleLine(line)}\n`).join(""));
+    }
+    if (choice.dryRun !== true) await print(`redid ${countText(count, "call")}${endedText(ended.length)}\n`);
+  }
+  if (choice.dryRun === true) noteDryRun(count, "call", "redone");
+  if (refused.length === 0) return ended;
+  throw new MaceKenError(
+    "MK_USAGE",
+    `${countText(refused.length, "call")} cannot be redone, and nothing has changed there`,
+    {
+      remedy: "The output gives each reason. Before --force, find out whether the old step has taken effect.",
+    },
+  );
 }

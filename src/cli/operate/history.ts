@@ -87,7 +87,12 @@ async function run(input: CommandInput, node: AskedNode): Promise<number> {
   if (input.flags["json"] === true)
     await printJson({
       entries: entries.map(entryAsJson),
-      waiting: joined.waiting.map(waitAsJson),
+      waiting: joined.waiting.map((wait) => ({
+        name: wait.name,
+        since: wait.since,
+        to: wait.to,
+        error: causeOfWait(wait).error,
+      })),
       isWhole: own.isWhole,
       next: own.next,
       unread: unread.map(([node, { message }]) => ({ node, problem: message })),
@@ -155,10 +160,6 @@ function flatten({ entries, isGuessed }: JoinedHistory, depth = 0): FlatEntry[] 
 /** Leaves out the fields that only serve to link entries, and shows refs by the paths of their keys. */
 function entryAsJson({ depth, call, isDirect, ...entry }: FlatEntry): unknown {
   return JSON.parse(formatRecorded(entry)!);
-}
-
-function waitAsJson(wait: FollowedWait): object {
-  return { name: wait.name, since: wait.since, to: wait.to, error: causeOfWait(wait).error };
 }
 
 /** The time is printed once for each turn, with its date and zone, so that --at takes it. */

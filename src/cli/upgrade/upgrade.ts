@@ -8,7 +8,6 @@ import { inPart, type NodeLogs } from "../command/each-part.ts";
 import { withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { invalidKinds } from "../../keys/life/service-check.ts";
-import { withCodeWarnings, resumeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { countText, errorAsJson, print, printError, printReport } from "../command/output.ts";
 import { ProgressLine } from "../command/progress-line.ts";
@@ -17,7 +16,7 @@ import { formatPaths } from "../../observe/format/format-names.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
-import { formatSuspendedFate } from "../../executor/start/suspended-fates.ts";
+import { formatSuspendedFate, type ResumeEntry } from "../../executor/start/suspended-fates.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
 import { mapParts } from "../data/map-parts.ts";
 import { formatHeldList, type HeldList } from "./held-lists.ts";
@@ -25,6 +24,8 @@ import { duplicateRows, listWaitRows } from "./list-report.ts";
 import { mergeTrials } from "./merge-trials.ts";
 import { refusedByKind, removedMessageWarning } from "./messages-of-peers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { UpgradeWarning } from "../../executor/start/upgrade-facts.ts";
 
 const maxShownFailures = 10;
 
@@ -338,4 +339,44 @@ function isAlreadyReported(message: string, { classes, fromVersion, toVersion }:
     /^the service \S+ of version \d+ is deleted$/.test(message) ||
     classes.some(({ name }) => message.startsWith(`${name}: `) || message.startsWith(`${name}.`))
   );
+}
+
+/** Collects what compiled modules warn of while they load (compile/text/warnings.ts). These warnings are not printed. */
+async function withCodeWarnings<T>(load: () => Promise<T>): Promise<{ loaded: T; warnings: UpgradeWarning[] }> {
+  const warnings: UpgradeWarning[] = [];
+  const { emitWarning } = process;
+  process.emitWarning = (text: string | Error, ...others: unknown[]): void => {
+    if (others[0] === "MaceKenWarning") warnings.push(asUpgradeWarning(String(text)));
+    else Reflect.apply(emitWarning, process, [text, ...others]);
+  };
+  try {
+    const loaded = await load();
+    // Some warnings are decided when all modules have loaded.
+    await delay(0);
+    return { loaded, warnings };
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
+/** Where a warning has several sentences, those after the first are the remedy. */
+function asUpgradeWarning(text: string): UpgradeWarning {
+  const [, message = text, remedy = "Change that line"] = /^((?:[^`]|`[^`]*`)*?)\. ([A-Z].*)$/s.exec(text) ?? [];
+  return { kind: "code", message, remedy: `${remedy}.` };
+}
+
+/** For the entries that cannot continue a suspended call. An entry whose calls have simply ended is no reason for a warning. */
+function resumeWarnings(entries: readonly ResumeEntry[]): UpgradeWarning[] {
+  return entries.flatMap(({ class: name, entry, method, hasMethod, count, others }) => {
+    const warning = (problem: string, remedy: string): UpgradeWarning[] => [
+      { kind: "resume-entry", message: `the entry "${entry}" of ${name}.resume ${problem}`, remedy },
+    ];
+    if (!hasMethod) return warning(`names ${method}, which is no method`, "Name a method of the class.");
+    if (!/[#@]\d+$/.test(entry)) return warning("names no await", `Write "${entry}#1" for the first one.`);
+    if (count > 0 || others.length === 0) return [];
+    return warning(
+      "matches no suspended call",
+      `Calls of that function match ${others.map((each) => `"${each}"`).join(", ")}. If the entry is for other calls, which have finished, delete it.`,
+    );
+  });
 }

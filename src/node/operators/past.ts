@@ -18,12 +18,6 @@ export type PastQuestion =
   | { readonly command: "search"; readonly text: string; readonly turn?: number | undefined }
   | (ControlRequest<"inspect"> & { readonly turn?: number | undefined });
 
-interface Answered {
-  readonly number: number;
-  readonly json?: string;
-  readonly error?: SentError;
-}
-
 const idleMs = 60_000;
 const maxWaiting = 20;
 
@@ -77,7 +71,7 @@ export class Past {
     } catch (error) {
       throw unreadable(messageOf(error));
     }
-    thread.on("message", ({ number, json, error }: Answered) => {
+    thread.on("message", ({ number, json, error }: { number: number; json?: string; error?: SentError }) => {
       const asked = this.#waiting.get(number);
       this.#waiting.delete(number);
       if (json !== undefined) asked?.resolve(json);

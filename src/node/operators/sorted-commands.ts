@@ -44,15 +44,10 @@ interface JobResult extends Partial<PurgedFiles> {
   readonly forgotten?: readonly string[];
 }
 
-interface Job {
-  readonly before: SortedSize;
-  readonly ended: Promise<Omit<SortedAnswer, "before">>;
-}
-
 const answerMs = 2_000;
 /** How long the result of a job waits for its caller, which may be gone. */
 const keepResultMs = 60_000;
-const jobs = new Map<string, Job>();
+const jobs = new Map<string, { readonly before: SortedSize; readonly ended: Promise<Omit<SortedAnswer, "before">> }>();
 
 const job = optional(text);
 const merge = (answers: readonly PartAnswer<SortedAnswer>[]): SortedAnswer =>

@@ -1,10 +1,6 @@
-/**
- * Compares two object graphs that have no object in common: a breadth-first walk pairs the objects of the same class at the same
- * path. The log (describe-visits.ts) and the model checker (check/node/state-difference.ts) put the pairs into their own words.
- */
-import { refAddress } from "../../codec/ref-value.ts";
 import { fieldsOf, isArrayKey } from "../format/view.ts";
 import { type GraphStep, stepText } from "../state/graph-paths.ts";
+import { canHaveChildren } from "../../heap/classes/children.ts";
 
 export interface PairingRules {
   /**
@@ -51,7 +47,7 @@ export function compareGraphs(name: string, root: object, laterRoot: object, rul
     { value: earlier }: ChildValue,
     { step, value: later }: ChildValue,
   ): ObjectPair | undefined {
-    if (!isPairable(earlier) || !isPairable(later)) return undefined;
+    if (!canHaveChildren(earlier) || !canHaveChildren(later)) return undefined;
     const others = pairsByEarlier.get(earlier) ?? [];
     const known = others.find((pair) => rules.tracksIdentity || pair.later === later);
     if (known !== undefined || classOf(earlier) !== classOf(later)) return known;
@@ -75,10 +71,6 @@ export function compareGraphs(name: string, root: object, laterRoot: object, rul
     for (const after of unmatched.values()) children.push({ before: undefined, after });
   }
   return pairs;
-}
-
-function isPairable(value: unknown): value is object {
-  return typeof value === "object" && value !== null && refAddress(value) === undefined;
 }
 
 /** The id of an array's item is its index. All other ids are texts. */

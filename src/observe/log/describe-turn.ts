@@ -37,7 +37,7 @@ export interface TurnDescription {
    * Changes in the system's tables: timers, continuations, dead letters. With the service concerned, if there is one.
    */
   readonly kept: readonly TableChange[];
-  readonly sent: readonly SentDescription[];
+  readonly sent: readonly (PayloadDescription & { readonly to: string })[];
   readonly patchBytes: number;
   /** The stored names of the keys that have fallen asleep in this turn. Absent if there are none. */
   readonly asleep?: readonly string[];
@@ -45,10 +45,6 @@ export interface TurnDescription {
   readonly isPart?: true;
   /** The changed objects by class. Only given if the reader has asked for a summary (`maxPerShape`). */
   readonly objects?: ReadonlyMap<string, ChangedObjects>;
-}
-
-export interface SentDescription extends PayloadDescription {
-  readonly to: string;
 }
 
 export class TurnDescriber extends PatchDescriber implements LogWatch {

@@ -70,6 +70,12 @@ export class FaultInjection {
     if (machine?.hasDeparted === true) return;
     timeline.note("node" in fault ? fault.node : "", `FAULT ${formatFault(fault)}`);
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
+    const goBack = (afterMs: number, putBack: () => void): void =>
+      this.#undoAfter(afterMs, () => {
+        if (machine!.hasDeparted || this.#isHealed) return;
+        timeGoesBack();
+        putBack();
+      });
     switch (fault.kind) {
       case "crash":
       case "power loss": {
@@ -122,21 +128,13 @@ export class FaultInjection {
         return machine!.depart();
       case "old backup": {
         // Copies the files now, and puts the copy back later.
-        const copy: MemoryDisk = machine!.disk.restart();
-        return this.#undoAfter(fault.ageMs, () => {
-          if (machine!.hasDeparted || this.#isHealed) return;
-          timeGoesBack();
-          machine!.replaceDisk(copy, "finds an old backup on its disk");
-        });
+        const copy = machine!.backup();
+        return goBack(fault.ageMs, () => machine!.replaceDisk(copy, "finds an old backup on its disk"));
       }
       case "restored backup": {
         const parts = this.#ports.partsWith?.(fault.node) ?? [machine!];
         const backups = parts.map((part) => part.backup());
-        return this.#undoAfter(fault.ageMs, () => {
-          if (machine!.hasDeparted || this.#isHealed) return;
-          timeGoesBack();
-          for (const [index, part] of parts.entries()) part.restore(backups[index]!);
-        });
+        return goBack(fault.ageMs, () => parts.forEach((part, index) => part.restore(backups[index]!)));
       }
       case "lost disk":
         timeGoesBack();

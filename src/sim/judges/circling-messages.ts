@@ -5,7 +5,7 @@
 import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
-import { BusyHandlers } from "./busy-handlers.ts";
+import { BusyHandlers } from "./turn-limit.ts";
 
 /** Messages are suspected of circling after this many turns, or this much time, without a call or a timer. */
 const turnsPerNode = 10_000;

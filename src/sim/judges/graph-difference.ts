@@ -59,7 +59,7 @@ function differenceOf(
   const compare = (label: string, left: unknown, right: unknown): undefined =>
     void pairs.push({ path: `${path}${label}`, a: left, b: right });
   if (unordered.has(a)) return tableOf(a as Map<unknown, unknown>, b as Map<unknown, unknown>, compare);
-  return insidesOf(a, b, compare) ?? privatesOf(a, b, compare) ?? propertiesOf(a, b, compare);
+  return insidesOf(a, b, compare) ?? propertiesOf(a, b, compare);
 }
 
 type Compare = (label: string, a: unknown, b: unknown) => void;
@@ -105,16 +105,12 @@ function insidesOf(a: object, b: object, compare: Compare): string | undefined {
   return undefined;
 }
 
-function privatesOf(a: object, b: object, compare: Compare): string | undefined {
+function propertiesOf(a: object, b: object, compare: Compare): string | undefined {
   for (const { info } of classOfInstance(a)?.withPrivates ?? []) {
     const { names, get } = info!.privates!;
     const others = get(b);
     get(a).forEach((value, at) => compare(`.${names[at]}`, value, others[at]));
   }
-  return undefined;
-}
-
-function propertiesOf(a: object, b: object, compare: Compare): string | undefined {
   if (ArrayBuffer.isView(a)) return undefined;
   const volatiles = classOfInstance(a)?.volatiles;
   const keysOf = (object: object): (string | symbol)[] =>

@@ -6,8 +6,7 @@ import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
-import { BusyHandlers, livelockRemedy } from "./busy-handlers.ts";
-import { TurnLimit } from "./turn-limit.ts";
+import { BusyHandlers, livelockRemedy, TurnLimit } from "./turn-limit.ts";
 
 /** How many turns of its own a node may take for each that has another cause, without being suspected. */
 const turnsPerCause = 100;

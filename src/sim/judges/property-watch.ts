@@ -130,12 +130,8 @@ export class PropertyWatch {
     );
   }
 
-  /** Call it at the end of the run, when no more events are expected. `why`: added to what has not come true. */
+  /** Call it at the end of the run, between events, when no more are expected. `why`: added to what has not come true. */
   end(why: string): void {
-    this.#view.betweenEvents(() => this.#end(why));
-  }
-
-  #end(why: string): void {
     // This is the first check for a world that has had no turns except births.
     this.checkNow();
     for (const [name, what] of this.#doubts) this.#listener.violated(name, what);

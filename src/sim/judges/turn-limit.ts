@@ -15,6 +15,7 @@ import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-st
 import { everyService, wholeTables } from "../world/whole-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { TappedTurn } from "../machines/kernel-tap.ts";
+import { formatTarget } from "../world/format-values.ts";
 
 /** The first test for a circle begins after so many turns, and each further one after twice as many as the one before. */
 const firstTestTurns = 250_000;
@@ -174,4 +175,30 @@ function isSerialNumber(object: object, label: string): boolean {
   const { kind } = object as { readonly kind?: unknown };
   const isOrigin = kind === "node" || kind === "local";
   return object instanceof ReplyState || isOrigin || "outcome" in object;
+}
+
+const maxKept = 200;
+const maxNamed = 8;
+
+export const livelockRemedy =
+  "Let one of these handlers stop, or wait with a timer before it tries again. If the work does end, allow more turns with `maxTurnsInARow`.";
+
+/** The handlers of the latest turns, to name those of work that does not end. */
+export class BusyHandlers {
+  readonly #latest: string[] = [];
+  #count = 0;
+
+  /** `handler`: such as `bank.transfer`. */
+  add(node: string, handler: string): void {
+    this.#latest[this.#count++ % maxKept] = `${node}/${handler}`;
+  }
+
+  /** The names of the handlers, the most frequent first. */
+  get words(): string {
+    const counts = new Map<string, number>();
+    for (const name of this.#latest) counts.set(name, (counts.get(name) ?? 0) + 1);
+    const names = [...counts.keys()].sort((a, b) => counts.get(b)! - counts.get(a)! || (a < b ? -1 : 1));
+    const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "";
+    return `${names.slice(0, maxNamed).map(formatTarget).join(", ")}${more}`;
+  }
 }

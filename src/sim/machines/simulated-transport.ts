@@ -14,16 +14,11 @@ export interface TransportOwner {
   boundary(): void;
 }
 
-interface Connection {
-  readonly end: End;
-  readonly assembler: FrameAssembler;
-}
-
 export class SimulatedTransport implements Transport, Listener {
   readonly #network: SimulatedNetwork;
   readonly #owner: TransportOwner;
   readonly #events: TransportEvents;
-  readonly #connections = new Map<number, Connection>();
+  readonly #connections = new Map<number, { readonly end: End; readonly assembler: FrameAssembler }>();
   #lastConnection = 0;
 
   constructor(network: SimulatedNetwork, owner: TransportOwner, events: TransportEvents) {
