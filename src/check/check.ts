@@ -4,6 +4,7 @@
  */
 import type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-plan.ts";
 import type { DurationLike } from "../base/duration.ts";
+import { type OptionTypes, validateOptions } from "../base/options.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
@@ -21,7 +22,6 @@ export type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-pla
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
 export * from "../sim/world/declarations.ts";
-import { type OptionTypes, validateOptions } from "../base/options.ts";
 
 /**
  * How far and how closely `check` searches.

@@ -291,7 +291,6 @@ interface ListRowsProps {
 }
 
 function ListRows({ table: { list, rows, search }, params, reverse }: ListRowsProps) {
-  if (rows.length === 0) return <p>No rows here.</p>;
   const values = rows.map(({ row }) => row);
   const columns = values.every(isRecord) ? [...new Set(values.flatMap(Object.keys))] : undefined;
   const hasGroups = rows.some(({ group }) => group.length > 0);
@@ -302,7 +301,7 @@ function ListRows({ table: { list, rows, search }, params, reverse }: ListRowsPr
     ...(columns?.map((name) => `row.${label(name)}`) ?? ["Row"]),
   ];
   return (
-    <Table name={list.name} heads={heads}>
+    <Table name={list.name} heads={heads} none="No rows here.">
       {rows.map((each) => {
         const { cursor, group, order, row } = each;
         const fields = new Map(isRecord(row) ? Object.entries(row) : []);

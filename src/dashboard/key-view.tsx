@@ -105,9 +105,8 @@ function Work({ work, service, path, part }: KeySummary & { readonly work: Pendi
       </tr>
     )),
   );
-  if (rows.length === 0) return <p>Nothing waits.</p>;
   return (
-    <Table name="Waiting work" heads={["Work", "What"]}>
+    <Table name="Waiting work" heads={["Work", "What"]} none="Nothing waits.">
       {rows}
     </Table>
   );

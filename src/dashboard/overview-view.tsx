@@ -29,7 +29,7 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
         ) : (
           <ul class="attention">
             {attention.map((each) => (
-              <Notice key={each.what} {...each} nowMs={atMs} />
+              <Notice key={each.what} notice={each} nowMs={atMs} />
             ))}
           </ul>
         )}
@@ -71,18 +71,8 @@ const links: Readonly<Record<NonNullable<Attention["see"]>, string>> = {
   turns: "Show turns",
 };
 
-function Notice({
-  level,
-  what,
-  why,
-  remedy,
-  sinceMs,
-  see,
-  timelineOf,
-  next,
-  parts,
-  nowMs,
-}: Attention & { nowMs: number }) {
+function Notice({ notice, nowMs }: { readonly notice: Attention; readonly nowMs: number }) {
+  const { level, what, why, remedy, sinceMs, see, timelineOf, next, parts } = notice;
   return (
     <li class={level}>
       <h3>

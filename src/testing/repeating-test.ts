@@ -6,6 +6,7 @@
 import { partOf } from "../base/part.ts";
 import { basename } from "node:path";
 import { performance } from "node:perf_hooks";
+import { temporalInCode } from "../codec/temporal.ts";
 import type { Duration } from "../base/duration.ts";
 import type { PlannedFault, SimulateOptions, SimulationViolation } from "../sim/sim.ts";
 import { askedName } from "../sim/world/keys-of-kinds.ts";
@@ -62,7 +63,6 @@ test(${title}, async () => {
   return `import { test } from "node:test";
 import { startSystem } from "maceken/testing";
 import world from ${world};
-import { temporalInCode } from "../codec/temporal.ts";
 
 test(${title}, async () => {
   await using system = await startSystem(world, { seed: ${found.seed} });

@@ -7,8 +7,7 @@ import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryDatabase } from "#maceken/cli/tables/duckdb.js";
-import { answerOf } from "#maceken/cli/tables/sql.js";
-import { resultOf } from "#maceken/cli/tables/sql-result.js";
+import { answerOf, resultOf } from "#maceken/cli/tables/sql.js";
 import { columnsIn, treeOf } from "#maceken/cli/tables/statement-needs.js";
 import { SpooledTable } from "#maceken/cli/tables/table.js";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { cellOf, csvField, jsonRowWriter } from "#maceken/cli/tables/cells.js";
 import { MemoryDatabase } from "#maceken/cli/tables/duckdb.js";
-import { resultOf } from "#maceken/cli/tables/sql-result.js";
+import { resultOf } from "#maceken/cli/tables/sql.js";
 import { SpooledTable } from "#maceken/cli/tables/table.js";
 
 function tableOf(services: readonly object[]): SpooledTable {

@@ -7,10 +7,9 @@ import { command as check } from "#maceken/cli/check/check.js";
 import { command as simulate } from "#maceken/cli/check/simulate.js";
 import { readDashboards } from "#maceken/cli/command/dashboards-file.js";
 import { cleanArguments, parseCommand } from "#maceken/cli/command/parse.js";
-import { evaluate } from "#maceken/cli/operate/query-expression.js";
+import { evaluate, command as query } from "#maceken/cli/operate/query.js";
 import { command as run, runCommandOf } from "#maceken/cli/run/run.js";
 import { importHeaders } from "#maceken/cli/import/request-headers.js";
-import { command as query } from "#maceken/cli/operate/query.js";
 import { parseMoment } from "#maceken/cli/command/moment-option.js";
 import { scratchDirectory } from "../lib/scratch.ts";
 

@@ -88,7 +88,7 @@ export function needsCreatedOwner({ owner, needsOwner }: KindDefinition): boolea
   return owner !== undefined && (needsOwner || mustBeCreated(owner));
 }
 
-export function mustBeCreated({ type }: Pick<KindDefinition, "type">): boolean {
+export function mustBeCreated({ type }: Pick<CallTarget, "type">): boolean {
   return Object.keys(type.messages ?? {}).some((method) => entryOf(type, method)?.creates === true);
 }
 

@@ -37,8 +37,8 @@ export interface NodeCaller {
     readonly spareRole: SpareRole | undefined;
     onStandby(standby: { readonly isClose?: boolean }): void;
   };
-  /** Returns the link to a spare process, if one follows a node of this app. */
-  spareOf?(app: AppDefinition): SpareLink | undefined;
+  /** Returns the link to a spare process, if one follows the node. */
+  spareOf?(): SpareLink | undefined;
   readonly keptSources?: KeptSources | undefined;
   onNote(note: Note): void;
   /** May throw, which refuses the start. */
@@ -65,7 +65,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
     ...options,
     drainCalls: options.drainFrames,
     ...caller.inPart,
-    ...{ spareLink: caller.spareOf?.(app) },
+    ...{ spareLink: caller.spareOf?.() },
     app: app as never,
     signal: ending.signal,
     // The token is not a flag, because every user of the machine can read a command line.
