@@ -82,30 +82,26 @@ function unlessWorldIsInvalid(error: unknown): undefined {
 
 /** Takes the turns of the trace again, as far as they are possible after deploying first, and compares the two ends. */
 function differingValues(world: WorldDefinition, { trace, refined }: PropertyViolation): string[] {
-  const model = new AppModel(world, { refined });
-  try {
-    const steps = walkActions(
-      model,
-      trace.map(({ action }) => action),
-    );
-    const end = steps.at(-1)?.state;
-    if (end === undefined || model.deployments!.stage(end) !== "new" || model.failureIn(end) !== undefined) return [];
-    const taken = actionsOn(model, steps);
-    const left = taken.toSorted((a, b) => Number(b.event?.kind === "start") - Number(a.event?.kind === "start"));
-    const goesOn = model.isQuiet(end) && !model.hasPeriodic(end);
-    const other = walkChoosing(model, steps[0]!.action, taken.length + maxFurtherSteps, (possible) => {
-      const next = left.findIndex((action) => possible.some(({ identity }) => identity === action.identity));
-      if (next < 0)
-        return goesOn ? possible.findIndex(({ event }) => event?.kind !== "start" && event?.kind !== "restart") : -1;
-      const [action] = left.splice(next, 1);
-      return possible.findIndex(({ identity }) => identity === action!.identity);
-    }).at(-1)!.state;
-    const values = model.nodes.flatMap(({ name, number, states }) =>
-      stateDifference(states.copy(other[number]!), states.copy(end[number]!)).map((line) => `  ${name}: ${line}`),
-    );
-    const title = "These values differ from those of the same calls after an earlier deployment (there -> here):";
-    return values.length === 0 ? [] : [title, ...values.slice(0, maxShownValues)];
-  } finally {
-    model.release();
-  }
+  using model = new AppModel(world, { refined });
+  const steps = walkActions(
+    model,
+    trace.map(({ action }) => action),
+  );
+  const end = steps.at(-1)?.state;
+  if (end === undefined || model.deployments!.stage(end) !== "new" || model.failureIn(end) !== undefined) return [];
+  const taken = actionsOn(model, steps);
+  const left = taken.toSorted((a, b) => Number(b.event?.kind === "start") - Number(a.event?.kind === "start"));
+  const goesOn = model.isQuiet(end) && !model.hasPeriodic(end);
+  const other = walkChoosing(model, steps[0]!.action, taken.length + maxFurtherSteps, (possible) => {
+    const next = left.findIndex((action) => possible.some(({ identity }) => identity === action.identity));
+    if (next < 0)
+      return goesOn ? possible.findIndex(({ event }) => event?.kind !== "start" && event?.kind !== "restart") : -1;
+    const [action] = left.splice(next, 1);
+    return possible.findIndex(({ identity }) => identity === action!.identity);
+  }).at(-1)!.state;
+  const values = model.nodes.flatMap(({ name, number, states }) =>
+    stateDifference(states.copy(other[number]!), states.copy(end[number]!)).map((line) => `  ${name}: ${line}`),
+  );
+  const title = "These values differ from those of the same calls after an earlier deployment (there -> here):";
+  return values.length === 0 ? [] : [title, ...values.slice(0, maxShownValues)];
 }

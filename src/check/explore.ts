@@ -45,38 +45,34 @@ export async function explore(
   definition: WorldDefinition,
   options: CheckOptions<DurationLike> & WatchOptions,
 ): Promise<CheckResult> {
-  const remove = installTraps();
-  try {
-    const watch = new SearchWatch(options);
-    const pass = (more: SearchOptions): Promise<Pass> => passOf(definition, { ...options, ...more }, watch);
-    const { closely, firings } = options;
-    const first = await pass({
-      refined: { ...(closely === true ? sampling : {}), ...(firings === undefined ? {} : { firings }) },
-    });
-    let { result, notes } = first;
-    const bounds = { ...closer, maxStates: Math.min(options.maxStates ?? Infinity, closer.maxStates) };
-    for (const kind of closely === true || result.end !== "complete" ? [] : (["covers", "samples"] as const)) {
-      if (!wantsCloser(notes.gaps, kind) || watch.isOver) continue;
-      const refined: Refinements =
-        kind === "covers"
-          ? { ...first.refined, ...covering }
-          : { ...first.refined, ...sampling, bounded: [], ...(notes.has("clock") ? { time: true } : {}) };
-      const next = await pass({ ...bounds, refined });
-      const isComplete = next.result.end === "complete";
-      // The gaps of earlier searches are dropped after a complete search, because it has seen all that they have seen.
-      next.notes.add(notes, !isComplete);
-      next.notes.take(notes, "symmetry");
-      ({ notes } = next);
-      if (next.result.violation !== undefined) {
-        ({ result } = next);
-        break;
-      }
-      result = { ...result, closer: { states: next.result.states, isComplete } };
+  using _ = installTraps();
+  const watch = new SearchWatch(options);
+  const pass = (more: SearchOptions): Promise<Pass> => passOf(definition, { ...options, ...more }, watch);
+  const { closely, firings } = options;
+  const first = await pass({
+    refined: { ...(closely === true ? sampling : {}), ...(firings === undefined ? {} : { firings }) },
+  });
+  let { result, notes } = first;
+  const bounds = { ...closer, maxStates: Math.min(options.maxStates ?? Infinity, closer.maxStates) };
+  for (const kind of closely === true || result.end !== "complete" ? [] : (["covers", "samples"] as const)) {
+    if (!wantsCloser(notes.gaps, kind) || watch.isOver) continue;
+    const refined: Refinements =
+      kind === "covers"
+        ? { ...first.refined, ...covering }
+        : { ...first.refined, ...sampling, bounded: [], ...(notes.has("clock") ? { time: true } : {}) };
+    const next = await pass({ ...bounds, refined });
+    const isComplete = next.result.end === "complete";
+    // The gaps of earlier searches are dropped after a complete search, because it has seen all that they have seen.
+    next.notes.add(notes, !isComplete);
+    next.notes.take(notes, "symmetry");
+    ({ notes } = next);
+    if (next.result.violation !== undefined) {
+      ({ result } = next);
+      break;
     }
-    return judged(definition, { ...first, result, notes });
-  } finally {
-    remove();
+    result = { ...result, closer: { states: next.result.states, isComplete } };
   }
+  return judged(definition, { ...first, result, notes });
 }
 
 async function passOf(
@@ -93,22 +89,19 @@ async function passOf(
   const searched = await searchWorld(definition, options, watch, (model, figures) =>
     options.onProgress?.(progressOf(model, figures)),
   );
-  const { model, end, figures, growth, stoppedIn } = searched;
-  try {
-    noteModuleWrites(model, known);
-    if (end === "complete") model.noteRest();
-    const result = {
-      end,
-      ...progressOf(model, figures),
-      violation: violationOf(searched),
-      ...growth,
-      ...(model.symmetry === undefined || options.walk !== undefined ? {} : ({ isSymmetric: true } as const)),
-      ...(stoppedIn === undefined ? {} : { stoppedIn }),
-    };
-    return { result, notes: model.notes, refined: model.refined, handlers: model.handlers };
-  } finally {
-    model.release();
-  }
+  using model = searched.model;
+  const { end, figures, growth, stoppedIn } = searched;
+  noteModuleWrites(model, known);
+  if (end === "complete") model.noteRest();
+  const result = {
+    end,
+    ...progressOf(model, figures),
+    violation: violationOf(searched),
+    ...growth,
+    ...(model.symmetry === undefined || options.walk !== undefined ? {} : ({ isSymmetric: true } as const)),
+    ...(stoppedIn === undefined ? {} : { stoppedIn }),
+  };
+  return { result, notes: model.notes, refined: model.refined, handlers: model.handlers };
 }
 
 /**

@@ -3,6 +3,7 @@
  * never awaits the answer.
  */
 import { programFrames } from "../observe/format/program-frames.ts";
+import { messageOf } from "../base/error.ts";
 
 class Answer<T> extends Promise<T> {
   /** `await`, Promise.all and assertions call `then`. */
@@ -67,5 +68,36 @@ export class TestLine {
 
   locate(error: unknown): void {
     if (error instanceof Error) error.stack = `${error.name}: ${error.message}\n${programFrames(this.stack ?? "")}`;
+  }
+}
+
+const maxKept = 1_000;
+
+/** What handlers have thrown. Callers and dead letters have only its message; a test needs the error, with its line. */
+export class ThrownErrors {
+  readonly #thrown: { readonly message: string; readonly error: unknown }[] = [];
+  /** The errors with which calls of the test have failed. */
+  readonly #reported = new Set<unknown>();
+
+  add(error: unknown): void {
+    if (this.#thrown.length === maxKept) this.#thrown.shift();
+    this.#thrown.push({ message: messageOf(error), error });
+  }
+
+  /** The latest error whose message is in the text; undefined if there is none. */
+  in(text: string): unknown {
+    return this.#thrown.findLast(({ message }) => message !== "" && text.includes(message))?.error;
+  }
+
+  /** A call of the test has failed with this error. Gives it what was thrown as its cause. */
+  markReported(error: Error): void {
+    const thrown = this.in(error.message);
+    if (thrown === undefined) return;
+    this.#reported.add(thrown);
+    if (error.cause === undefined && thrown !== error) error.cause = thrown;
+  }
+
+  isReported(error: unknown): boolean {
+    return this.#reported.has(error);
   }
 }

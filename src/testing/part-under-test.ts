@@ -29,7 +29,7 @@ import type { LivelockWatch } from "./livelock-watch.ts";
 import { OutsideCalls } from "./outside-calls.ts";
 import type { Progress } from "./progress.ts";
 import type { SentMessages } from "./sent-messages.ts";
-import type { ThrownErrors } from "./thrown-errors.ts";
+import type { ThrownErrors } from "./asked-calls.ts";
 import { RuleBroken } from "./watched-world.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
 import { formatTarget } from "../sim/world/format-values.ts";

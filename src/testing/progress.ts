@@ -55,7 +55,7 @@ export class Progress {
   #isOver = false;
   #stallTimer: NodeJS.Timeout | undefined;
   /** The traps replace globals such as `Date.now` during turns (sim/time/turn-traps.ts). */
-  readonly #removeTraps = installTraps();
+  readonly #traps = installTraps();
   /** Why the system cannot go on. */
   failure: Error | undefined;
   /** The test knows of the failure. */
@@ -114,7 +114,7 @@ export class Progress {
 
   end(): void {
     this.#isOver = true;
-    this.#removeTraps();
+    this.#traps.dispose();
     clearTimeout(this.#stallTimer);
   }
 

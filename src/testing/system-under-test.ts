@@ -25,7 +25,7 @@ import { simulatedKey, SimulatedNetwork } from "../sim/machines/simulated-networ
 import { Timeline } from "../sim/time/timeline.ts";
 import { type DeclaredNode, innerParts, membersOf, mistakeInParts, namesOfParts } from "../sim/world/members.ts";
 import { WorldDefinition } from "../sim/world/world-definition.ts";
-import { AskedCalls, TestLine } from "./asked-calls.ts";
+import { AskedCalls, TestLine, ThrownErrors } from "./asked-calls.ts";
 import type { NodeFakes } from "./faked-effects.ts";
 import { LivelockWatch } from "./livelock-watch.ts";
 import { NodeUnderTest } from "./node-under-test.ts";
@@ -34,7 +34,6 @@ import { productionData, type ProductionData } from "./production-data.ts";
 import { Progress } from "./progress.ts";
 import { SentMessages } from "./sent-messages.ts";
 import type { CrashOptions, FailedWork } from "./system-types.ts";
-import { ThrownErrors } from "./thrown-errors.ts";
 import { checkAlwaysProperties } from "./watched-world.ts";
 import { LiveView } from "../sim/judges/live-view.ts";
 import { whatIsNext } from "./what-is-next.ts";

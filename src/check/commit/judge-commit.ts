@@ -63,17 +63,15 @@ export async function judgeCommit(
   deployment: Deployment,
   { maxStates = defaultMaxStates, realCalls = [], ...options }: CommitOptions,
 ): Promise<RaceSearch> {
-  const removeTraps = installTraps();
-  let search: CommitSearch | undefined;
+  using _traps = installTraps();
+  const search = new CommitSearch(apps, deployment, realCalls);
+  using _model = search.bench.model;
   try {
-    search = new CommitSearch(apps, deployment, realCalls);
     watchResumedFrames(search.passed.note);
     const steps = search.steps(maxStates / 100);
-    return search.result(await new SearchWatch(options).firstFinding(steps, () => search!.work >= maxStates));
+    return search.result(await new SearchWatch(options).firstFinding(steps, () => search.work >= maxStates));
   } finally {
     watchResumedFrames(undefined);
-    search?.bench.model.release();
-    removeTraps();
   }
 }
 

@@ -56,57 +56,50 @@ export async function findRaces(
   apps: readonly GivenApp[],
   { maxStates = Infinity, ...options }: WatchOptions & { readonly maxStates?: number | undefined },
 ): Promise<RaceSearch> {
-  const removeTraps = installTraps();
-  try {
-    const watch = new SearchWatch(options);
-    const operations = new Operations(apps);
-    const passes: PairSearch[] = [];
-    const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
-    let stoppedIn: string | undefined;
-    let singleFailure: Finding | undefined;
-    /** Runs a search to its end, its first finding or a limit, and releases its model. */
-    const search = async (effectsFail: boolean): Promise<Finding | "complete" | "stopped"> => {
-      const pass = new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
-      passes.push(pass);
-      try {
-        const end = await watch.firstFinding(pass.steps(), () => countStates() >= maxStates);
-        stoppedIn = pass.bench.model.endTurns();
-        if (!effectsFail && stoppedIn === undefined) singleFailure = pass.failureOfSingleCall();
-        return end;
-      } finally {
-        pass.bench.model.release();
-      }
-    };
-    // Effects fail only in a second pass, so that a race which needs no failure is reported without one.
-    let end = await search(false);
-    if (end === "complete" && operations.results.size > 0) end = await search(true);
-    // A race says more than a call that throws by itself.
-    const finding = typeof end === "object" ? end : singleFailure;
-    const verdict = typeof end === "object" || finding !== undefined ? "violated" : end;
+  using _ = installTraps();
+  const watch = new SearchWatch(options);
+  const operations = new Operations(apps);
+  const passes: PairSearch[] = [];
+  const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
+  let stoppedIn: string | undefined;
+  let singleFailure: Finding | undefined;
+  /** Runs a search to its end, its first finding or a limit, and releases its model. */
+  const search = async (effectsFail: boolean): Promise<Finding | "complete" | "stopped"> => {
+    const pass = new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
+    using model = pass.bench.model;
+    passes.push(pass);
+    const end = await watch.firstFinding(pass.steps(), () => countStates() >= maxStates);
+    stoppedIn = model.endTurns();
+    if (!effectsFail && stoppedIn === undefined) singleFailure = pass.failureOfSingleCall();
+    return end;
+  };
+  // Effects fail only in a second pass, so that a race which needs no failure is reported without one.
+  let end = await search(false);
+  if (end === "complete" && operations.results.size > 0) end = await search(true);
+  // A race says more than a call that throws by itself.
+  const finding = typeof end === "object" ? end : singleFailure;
+  const verdict = typeof end === "object" || finding !== undefined ? "violated" : end;
 
-    const first = passes[0]!;
-    const notes = new SearchNotes();
-    for (const { bench } of passes) notes.add(bench.model.notes, true);
-    const isPartial = passes.some(({ hasCutRuns }) => hasCutRuns) || notes.gaps.some(isFatal);
-    return {
-      end: verdict,
-      isWhole: verdict === "complete" && first.scenarioCount > 0 && !isPartial,
-      alwaysFailed: notes.failedCalls.alwaysFailed,
-      stoppedIn,
-      bounds: `not tried: other values and states, three calls at once, and more than ${maxTimersPerRun} timers in a run`,
-      // Effects that never fail are no gap, because the second pass lets them fail.
-      gaps: notes.gaps.filter(({ kind }) => kind !== "effect"),
-      finding,
-      scenario: finding?.scenario ?? first.typical,
-      operations,
-      calls: first.calls(),
-      leftOut: first.leftOut(verdict === "complete"),
-      missingValues: first.missingValues(),
-      seedStates: first.seedCount,
-      scenarios: passes.reduce((sum, { scenarioCount }) => sum + scenarioCount, 0),
-      states: countStates(),
-    };
-  } finally {
-    removeTraps();
-  }
+  const first = passes[0]!;
+  const notes = new SearchNotes();
+  for (const { bench } of passes) notes.add(bench.model.notes, true);
+  const isPartial = passes.some(({ hasCutRuns }) => hasCutRuns) || notes.gaps.some(isFatal);
+  return {
+    end: verdict,
+    isWhole: verdict === "complete" && first.scenarioCount > 0 && !isPartial,
+    alwaysFailed: notes.failedCalls.alwaysFailed,
+    stoppedIn,
+    bounds: `not tried: other values and states, three calls at once, and more than ${maxTimersPerRun} timers in a run`,
+    // Effects that never fail are no gap, because the second pass lets them fail.
+    gaps: notes.gaps.filter(({ kind }) => kind !== "effect"),
+    finding,
+    scenario: finding?.scenario ?? first.typical,
+    operations,
+    calls: first.calls(),
+    leftOut: first.leftOut(verdict === "complete"),
+    missingValues: first.missingValues(),
+    seedStates: first.seedCount,
+    scenarios: passes.reduce((sum, { scenarioCount }) => sum + scenarioCount, 0),
+    states: countStates(),
+  };
 }

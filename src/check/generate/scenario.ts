@@ -78,7 +78,7 @@ export function counterexampleOf(
   return withTraps(() => {
     const definition = worldOfScenario(apps, operations, scenario, deployment);
     const refined = refinementsOf(definition);
-    const model = new AppModel(definition, { refined });
+    using model = new AppModel(definition, { refined });
     const taken = walkChoosing(model, 0, path.length, (possible, step, state) =>
       describeActions(model, state, possible).findIndex(
         (each, at) => each?.id === path[step]!.id && possible[at]!.effect.drawn === path[step]!.drawn,
@@ -86,7 +86,6 @@ export function counterexampleOf(
     );
     assert(taken.length > path.length, "a scenario has the turns of the workbench");
     const steps = traceOf(model, taken);
-    model.release();
     return {
       nodes: [...definition.nodes.keys()],
       clients: [...definition.clients.keys()],

@@ -148,18 +148,14 @@ function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): R
   if (paths.length === 0 || !(isLoose || readsAfterTimer)) return undefined;
   const more: Refinements = { ...(isLoose ? { exactTimers: true } : {}), ...(readsAfterTimer ? { time: true } : {}) };
   model.release();
-  const exact = new AppModel(definition, { ...options, refined: { ...refined, ...more, asymmetric: true } });
-  try {
-    const again = paths.map((steps, at) => walkAlike(exact, steps[0]!.action, actions[at]!));
-    if (again.some((steps, at) => steps.length < paths[at]!.length)) return more;
-    if (!readsAfterTimer) return undefined;
-    const rules = new WorldRules(exact);
-    const steps = again[0]!;
-    const property = definition.properties.find(({ name }) => name === found.property);
-    if (property !== undefined && isLiveness(property)) return more;
-    rules.violationAfter(steps.at(-2)?.state, steps.at(-1)!.state);
-    return rules.broken === found.property ? undefined : more;
-  } finally {
-    exact.release();
-  }
+  using exact = new AppModel(definition, { ...options, refined: { ...refined, ...more, asymmetric: true } });
+  const again = paths.map((steps, at) => walkAlike(exact, steps[0]!.action, actions[at]!));
+  if (again.some((steps, at) => steps.length < paths[at]!.length)) return more;
+  if (!readsAfterTimer) return undefined;
+  const rules = new WorldRules(exact);
+  const steps = again[0]!;
+  const property = definition.properties.find(({ name }) => name === found.property);
+  if (property !== undefined && isLiveness(property)) return more;
+  rules.violationAfter(steps.at(-2)?.state, steps.at(-1)!.state);
+  return rules.broken === found.property ? undefined : more;
 }

@@ -10,18 +10,11 @@ import { isLiveness, type WorldDefinition } from "../../sim/world/world-definiti
 import { AppModel, type ModelOptions } from "../world/app-model.ts";
 import { traceOf } from "./trace.ts";
 import type { StepTaken } from "../tables/model.ts";
-import type { TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
+import type { Counterexample, TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
 import { walkActions } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
-
-export interface Explored {
-  readonly steps: readonly TraceStep[];
-  /** The property that the last step violates, and how. */
-  readonly property: string;
-  readonly what: string;
-}
 
 /** Walks through a world by hand: says what can happen after a step, and takes one of these turns. */
 export class Explorer {
@@ -62,8 +55,8 @@ export class Explorer {
     });
   }
 
-  /** Takes the turn with this index in `next`, and forgets the steps that came after. */
-  take(step: number, position: number): Explored {
+  /** Takes the turn with this index in `next`, forgets the steps that came after, and says what the turn violates. */
+  take(step: number, position: number): Pick<Counterexample, "steps" | "property" | "what"> {
     return withTraps(() => {
       const kept = this.#taken.slice(0, step + 1);
       this.#taken = walkActions(this.#model, [...kept.map(({ action }) => action), position]);

@@ -3,7 +3,7 @@
  * compiles a function when it is first called, and that is most of the time of a real start. Runs no code of the program.
  */
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempDisposableSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,14 +23,12 @@ const request = [
 
 /** Never fails, because without a warm-up the start only takes longer. */
 export async function warmUp(): Promise<void> {
-  let data: string | undefined;
-  const removeData = (): void => {
-    if (data !== undefined) rmSync(data, { recursive: true, force: true });
-  };
-  // A spare may be told to end at any moment.
-  process.once("exit", removeData);
   try {
-    data = mkdtempSync(join(tmpdir(), "maceken-spare-"));
+    using cleanup = new DisposableStack();
+    const { path: data, remove } = cleanup.use(mkdtempDisposableSync(join(tmpdir(), "maceken-spare-")));
+    // A spare may be told to end at any moment.
+    process.once("exit", remove);
+    cleanup.defer(() => process.off("exit", remove));
     const options = { app: app({ version: 1 }), name: "spare", data, http: "127.0.0.1:0", maxTurnMs: 0 };
     for (let start = 0; start < 2; start++) {
       await using node = await startOnce({ ...options, onNote() {}, onFatal() {} });
@@ -40,8 +38,5 @@ export async function warmUp(): Promise<void> {
     }
   } catch {
     // There may be no temporary directory, or no loopback interface.
-  } finally {
-    process.off("exit", removeData);
-    removeData();
   }
 }

@@ -3,12 +3,13 @@ import { formatName } from "../../base/service-key.ts";
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
+import type { Timetable } from "../../turn/state/timetable.ts";
 import { formatValueList } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 
-export interface TimerReport {
+export interface TimerReport extends Pick<Timetable, "name" | "cron" | "months" | "timeZone" | "catchUp"> {
   readonly id: number;
   /** `bank.onTick("x")` */
   readonly what: string;
@@ -17,11 +18,6 @@ export interface TimerReport {
   readonly dueAt: string;
   /** 0 for a timer that fires once. */
   readonly periodMs: number;
-  readonly name?: string;
-  readonly cron?: string;
-  readonly months?: number;
-  readonly timeZone?: string;
-  readonly catchUp?: true;
   /** Only in a listing by filter: `NAME@ID`, by which the timer is found whether its key sleeps or not. */
   readonly idInKey?: string;
 }

@@ -39,18 +39,17 @@ export function leaveTrapped(): void {
   running = undefined;
 }
 
-/** Replaces the globals until the returned function is called. Calls may be nested. */
-export function installTraps(): () => void {
+/** Replaces the globals until the result is disposed. Calls may be nested. */
+export function installTraps(): DisposableStack {
   if (installations++ === 0) remove = replaceAll();
-  let isOver = false;
-  return () => {
-    if (isOver) return;
-    isOver = true;
+  const installed = new DisposableStack();
+  installed.defer(() => {
     if (--installations > 0) return;
     remove?.();
     remove = undefined;
     running = undefined;
-  };
+  });
+  return installed;
 }
 
 /**

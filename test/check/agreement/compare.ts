@@ -93,31 +93,26 @@ async function verdictOn(program: Program, isAllowed: (order: string) => boolean
 
 /** For each order of the model, one path that leads to it. Undefined if there are too many states. */
 function pathsOf(program: Program, mostStates: number): Map<string, readonly PathStep[]> | undefined {
-  const removeTraps = installTraps();
-  const model = new AppModel(worldOf(program), { refined: { exactTimers: true, restarts: true, order: true } });
-  try {
-    const paths = new Map<string, readonly PathStep[]>();
-    const [first] = model.initial();
-    const states = new Map([[first!.join(), { state: first!, path: [] as PathStep[] }]]);
-    const successors = new Successors(model.width);
-    for (const { state, path } of states.values()) {
-      if (states.size > mostStates) return undefined;
-      assert.equal(model.failureIn(state), undefined, programInWords(program));
-      const order = model.isOver(state) ? orderOf(program, new AppView(model, state)) : undefined;
-      if (order !== undefined && !paths.has(order)) paths.set(order, path);
-      const steps = [...model.actions(state)].map((action) => stepOf(model, state, action));
-      successors.begin(state, 0, 0);
-      model.expand(state, successors);
-      for (const [at, step] of steps.entries()) {
-        const next = successors.row(at);
-        if (!states.has(next.join())) states.set(next.join(), { state: next, path: [...path, step] });
-      }
+  using _ = installTraps();
+  using model = new AppModel(worldOf(program), { refined: { exactTimers: true, restarts: true, order: true } });
+  const paths = new Map<string, readonly PathStep[]>();
+  const [first] = model.initial();
+  const states = new Map([[first!.join(), { state: first!, path: [] as PathStep[] }]]);
+  const successors = new Successors(model.width);
+  for (const { state, path } of states.values()) {
+    if (states.size > mostStates) return undefined;
+    assert.equal(model.failureIn(state), undefined, programInWords(program));
+    const order = model.isOver(state) ? orderOf(program, new AppView(model, state)) : undefined;
+    if (order !== undefined && !paths.has(order)) paths.set(order, path);
+    const steps = [...model.actions(state)].map((action) => stepOf(model, state, action));
+    successors.begin(state, 0, 0);
+    model.expand(state, successors);
+    for (const [at, step] of steps.entries()) {
+      const next = successors.row(at);
+      if (!states.has(next.join())) states.set(next.join(), { state: next, path: [...path, step] });
     }
-    return paths;
-  } finally {
-    model.release();
-    removeTraps();
   }
+  return paths;
 }
 
 const laneOf: Readonly<Record<string, string>> = { call: "external", timer: "timers", effect: "effects" };
