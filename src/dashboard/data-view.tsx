@@ -278,19 +278,14 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
       )}
       {state !== undefined && <p class="trouble">The list is {state}.</p>}
       <Status asked={asked} />
-      {answer !== undefined && <ListRows table={answer} params={params} reverse={reverse} />}
+      {answer !== undefined && <ListRows table={answer} params={params} query={query} />}
       <Pages query={query} page={answer} next={answer?.rows.at(-1)?.cursor} />
     </WithTables>
   );
 }
 
-interface ListRowsProps {
-  readonly table: ListTable;
-  readonly params: readonly string[];
-  readonly reverse: string | undefined;
-}
-
-function ListRows({ table: { list, rows, search }, params, reverse }: ListRowsProps) {
+function ListRows({ table, params, query: { reverse } }: { table: ListTable; params: string[]; query: Query }) {
+  const { list, rows, search } = table;
   const values = rows.map(({ row }) => row);
   const columns = values.every(isRecord) ? [...new Set(values.flatMap(Object.keys))] : undefined;
   const hasGroups = rows.some(({ group }) => group.length > 0);

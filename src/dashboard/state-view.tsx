@@ -151,13 +151,8 @@ function sizeText({ objects = 0, bytes = 0 }: Sized): string {
   return objects < minMeasuredSize ? "" : `${counted(objects, "object")}, ${bytesText(bytes)}`;
 }
 
-interface NodeProps {
-  readonly part: ValueEntry;
-  readonly location: StateLocation;
-  readonly isMeasured: boolean;
-}
-
-function Node({ part: { name, step, view }, location, isMeasured }: NodeProps) {
+function Node({ part, location, isMeasured }: { part: ValueEntry; location: StateLocation; isMeasured: boolean }) {
+  const { name, step, view } = part;
   const [isOpen, setOpen] = useState(false);
   const isService = location.path === "";
   const label = shown(isService ? keyPath(name) : name);

@@ -12,11 +12,10 @@ import {
   type AnyProperty,
   type LivenessProperty,
 } from "../../sim/world/world-definition.ts";
-import { WorldRules } from "../world/world-rules.ts";
+import { WorldRules, stepsAhead } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
 import { dependsOnCutRuns, type GraphProperty, livenessViolation, type LivenessViolation } from "./liveness.ts";
 import { StateGraph } from "../tables/state-graph.ts";
-import { stepsAhead } from "../world/look-ahead.ts";
 
 /** The liveness properties are first checked when there are this many states. */
 const firstCheckAt = 500;

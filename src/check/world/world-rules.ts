@@ -17,11 +17,11 @@ import {
   type StepProperty,
   noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
-import { lookAhead, refusedForEver, stepsAhead } from "./look-ahead.ts";
 import { otherParameters, parametersAreKept, startIsAccepted } from "../verdict/deployment-plan.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { locationOfUse } from "../verdict/source-location.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
+import { seededChance } from "../../sim/time/choices.ts";
 
 /** A watcher is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {
@@ -207,4 +207,40 @@ export class WorldRules implements SearchRules {
       notes.gap("constraint", undefined, locationOfUse(constraint));
     return false;
   }
+}
+
+const walks = 3;
+export const stepsAhead = 500;
+
+/** The outlook is "unknown" if turns on the way read the clock, which stands still in this search. */
+type Outlook = "comes true" | "never" | "unknown";
+
+/**
+ * Periodic timers do not keep a world from being quiet, and a search may stop them after a few firings. So before such
+ * a state counts as a violation, random walks from there let them fire: a sweep every minute may be all that is needed.
+ */
+export function lookAhead(model: AppModel, from: Int32Array, isTrue: (state: Int32Array) => boolean): Outlook {
+  const choose = seededChance(1);
+  let readsClock = false;
+  for (let walk = 0; walk < walks; walk++) {
+    let state = from;
+    for (let step = 0; step < stepsAhead; step++) {
+      const next = model.stepFreely(state, choose, { mayBeLate: true });
+      if (next === undefined || next.effect.failure !== undefined) break;
+      ({ state } = next);
+      readsClock ||= next.effect.readsClock;
+      if (isTrue(state)) return "comes true";
+    }
+  }
+  return readsClock && model.refined.time !== true ? "unknown" : "never";
+}
+
+/** Describes a start that is refused in this state, and in all that random walks from there come to. */
+function refusedForEver(model: AppModel, state: Int32Array): string | undefined {
+  const deployments = model.deployments!;
+  const start = deployments.stalled(state);
+  if (start === undefined) return undefined;
+  const outlook = lookAhead(model, state, (later) => deployments.refusalOf(start, later) === undefined);
+  if (outlook === "unknown") model.notes.gap("quiet", startIsAccepted, undefined);
+  return outlook === "never" ? deployments.refusalOf(start, state) : undefined;
 }

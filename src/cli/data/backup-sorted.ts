@@ -18,7 +18,7 @@ import { ByteProgress } from "../command/progress-line.ts";
 import { type ListedFiles, listedFilesOf } from "./listed-files.ts";
 import { type LostData, lossOfAnswers, lossOfRange } from "./losses.ts";
 import type { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
-import { inEachPart } from "./map-parts.ts";
+import { inEachPart } from "./parts-files.ts";
 
 /**
  * Has the running parts write their pending tombstones. Until then their states have the names of erased keys, and so would

@@ -1,4 +1,4 @@
-/** The files and locks in the directory of a node in parts, for the commands that read or fill such a directory themselves. */
+/** The files, locks and logs of a node in parts, for the commands that read or fill its directories themselves. */
 import { existsSync } from "node:fs";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Disk } from "../../log/disk/disk.ts";
@@ -8,6 +8,8 @@ import { markFinished } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts, textOfParts, versionName } from "../../node/discovery/parts-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { gitIgnoreName } from "../../system/files.ts";
+import { inPart, type NodeLogs } from "../command/each-part.ts";
+import { withDirectory } from "../command/log-option.ts";
 
 /** Whether an entry of such a directory is there because the node has parts. */
 export function isOfParts(entry: string): boolean {
@@ -42,4 +44,27 @@ export async function lockAll(directories: readonly string[]): Promise<AsyncDisp
   await using locks = new AsyncDisposableStack();
   for (const directory of directories) locks.adopt(await lockDirectory(directory), (lock) => lock.release());
   return locks.move();
+}
+
+/** Takes the parts one after the other. Stops at the first error, which names its part if the node has several. */
+export async function inEachPart<Part, T>(
+  parts: readonly Part[],
+  action: (part: Part, index: number) => T | Promise<T>,
+): Promise<T[]> {
+  const results: T[] = [];
+  for (const [index, part] of parts.entries())
+    try {
+      results.push(await action(part, index));
+    } catch (error) {
+      throw inPart(parts.length > 1 ? index : undefined, error);
+    }
+  return results;
+}
+
+/** The same for the directory of each log. Only one log at a time is copied from a database. */
+export function mapParts<T>(
+  { parts, log }: NodeLogs,
+  action: (directory: string, index: number | undefined) => Promise<T>,
+): Promise<T[]> {
+  return inEachPart(parts, ({ index, place }) => withDirectory(place, log, (directory) => action(directory, index)));
 }

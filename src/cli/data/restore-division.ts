@@ -11,7 +11,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
-import { inEachPart } from "./map-parts.ts";
+import { inEachPart } from "./parts-files.ts";
 import { planMove } from "./move.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";

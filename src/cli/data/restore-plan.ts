@@ -13,7 +13,7 @@ import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { requireIntactFiles } from "./listed-files.ts";
-import { inEachPart } from "./map-parts.ts";
+import { inEachPart } from "./parts-files.ts";
 import { type MovePlan, planMove } from "./move.ts";
 import { checkedKeyFiles, namedByState } from "./named-files.ts";
 import {

@@ -12,7 +12,7 @@ import { ByteProgress } from "../command/progress-line.ts";
 import { copyListed } from "./backup-sorted.ts";
 import { listedFilesOf } from "./listed-files.ts";
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
-import { inEachPart } from "./map-parts.ts";
+import { inEachPart } from "./parts-files.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { findCut } from "./parts-cut.ts";
 import { assertComplete, type RestoreSource } from "./restore-report.ts";

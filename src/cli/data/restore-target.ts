@@ -1,6 +1,6 @@
 /**
  * The directory or database to which `maceken restore` writes a node of one or more parts. Old data are replaced only when a
- * copy of all their parts is durable (replaced-data.ts). From the first change until the last part is complete, the target counts
+ * copy of all their parts is durable. From the first change until the last part is complete, the target counts
  * as an unfinished copy, on which no node starts.
  *
  * When one log replaces one log, taking its lock is the only check that is needed. When there are several, all are checked
@@ -9,10 +9,10 @@
  * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *moves*,
  * to another place or into more parts, without losing a turn (move.ts).
  */
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, accessSync, constants } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
-import { MaceKenError, unlessThrown } from "../../base/error.ts";
+import { dirname, join, resolve, sep } from "node:path";
+import { MaceKenError, unlessThrown, messageOf } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { ensureDirectory, partsName, readManifest } from "../../log/disk/data-directory.ts";
 import { requireUnlocked } from "../../log/disk/directory-lock-node.ts";
@@ -29,6 +29,7 @@ import {
   isUnfinished,
   markFinished,
   markUnfinished,
+  copyAsItIs,
 } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
@@ -39,7 +40,6 @@ import { ByteProgress } from "../command/progress-line.ts";
 import { type LogTarget, type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
 import { type MovePlan, markReplaced, movedAlready } from "./move.ts";
 import { finishParts, isOfParts, lockAll, logDirectories, contentsOf } from "./parts-files.ts";
-import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
 import { ignoreInGit } from "../../system/files.ts";
 
 /** Errors of both methods: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, MK_USAGE, and those of a database. */
@@ -342,4 +342,55 @@ async function writeSortedFiles({ disk, directory: to, store }: LogTarget, log: 
   } catch (error) {
     throw error instanceof DiskError ? logFailure(error) : error;
   }
+}
+
+/** Returns the path of --keep-old, or its default. Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE. */
+function pathOfReplaced({ values, arguments: given }: CommandInput, name: string, disk: Disk): string {
+  const path = resolve(values["keep-old"] ?? `${name}-old-${new Date().toISOString().replace(/[-:.]/g, "")}`);
+  const remedy = "Give --keep-old a directory that does not exist yet, outside of DIR, where this user may write.";
+  if (values["log"] === undefined && path.startsWith(resolve(given["DIR"]!) + sep))
+    throw new MaceKenError("MK_USAGE", `${path} is within the directory that is replaced`, { remedy });
+  if (existsSync(path) && !withLogErrors(() => isUnfinishedBackup(disk, path)))
+    throw new MaceKenError("MK_DIRECTORY_NOT_EMPTY", `${path} already exists`, { remedy });
+  assertWritable(disk, path, remedy);
+  return path;
+}
+
+function isUnfinishedBackup(disk: Disk, path: string): boolean {
+  return disk.kind(path) === "directory" && isUnfinished(disk, path) && readParts(path) === undefined;
+}
+
+/** Checks the directory, or the nearest one above it in which it would be created. Errors: MK_DIRECTORY_UNUSABLE. */
+export function assertWritable(disk: Disk, path: string, remedy?: string): void {
+  let nearest = path;
+  while (!existsSync(nearest) && nearest !== dirname(nearest)) nearest = dirname(nearest);
+  try {
+    if (disk.kind(nearest) !== "directory") throw new Error(`${nearest} is not a directory`);
+    accessSync(nearest, constants.W_OK | constants.X_OK);
+  } catch (error) {
+    const what = `${path} cannot be written: ${messageOf(error)}`;
+    throw new MaceKenError("MK_DIRECTORY_UNUSABLE", what, {
+      cause: error,
+      ...(remedy === undefined ? {} : { remedy }),
+    });
+  }
+}
+
+/** Copies the logs in the directories `old`, one for each part, into a backup at `path`. The backup is durable on return. */
+export function keepReplaced(name: string, old: readonly string[], path: string): void {
+  const disk = new NodeDisk();
+  const progress = new ByteProgress("of the old data saved");
+  const copy = (from: string, to: string): void => {
+    copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() }, progress.add);
+    progress.clear();
+    disk.syncDirectoryNow(dirname(to));
+  };
+  withLogErrors(() => {
+    markUnfinished(disk, path);
+    ignoreInGit(path);
+    if (old.length === 1) return copy(old[0]!, path);
+    for (const [index, from] of old.entries()) if (existsSync(from)) copy(from, partDirectory(path, index));
+    finishParts(disk, path, name, old.length);
+    disk.syncDirectoryNow(dirname(path));
+  });
 }

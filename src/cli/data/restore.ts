@@ -29,7 +29,7 @@ import {
   type Restored,
   type RestoreSource,
 } from "./restore-report.ts";
-import { RestoreTarget, temporaryDirectory } from "./restore-target.ts";
+import { RestoreTarget, temporaryDirectory, assertWritable } from "./restore-target.ts";
 import { existsSync, rmdirSync } from "node:fs";
 import { isName } from "../../base/address.ts";
 import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
@@ -37,7 +37,6 @@ import { unfinishedName } from "../../log/disk/manifest.ts";
 import { markFinished } from "../../log/reading/copy-directory.ts";
 import { withTarget } from "../command/target-directory.ts";
 import { readMarker } from "./move.ts";
-import { assertWritable } from "./replaced-data.ts";
 
 export const command: CommandSpec = {
   name: "restore",

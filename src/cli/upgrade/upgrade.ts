@@ -18,7 +18,7 @@ import { readBesideNode } from "../command/beside-node.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { formatSuspendedFate, type ResumeEntry } from "../../executor/start/suspended-fates.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
-import { mapParts } from "../data/map-parts.ts";
+import { mapParts } from "../data/parts-files.ts";
 import { formatHeldList, type HeldList } from "./held-lists.ts";
 import { duplicateRows, listWaitRows } from "./list-report.ts";
 import { mergeTrials } from "./merge-trials.ts";

@@ -10,10 +10,10 @@ import { keepAfterPowerLoss, DiskFaults } from "./disk-faults.ts";
 import type { TapListener } from "./kernel-tap.ts";
 import { MemoryDisk, SimulatedCrash } from "./memory-disk.ts";
 import { SimulatedClock, type ClockSetting } from "../time/simulated-clock.ts";
-import { SimulatedCrashNote } from "./simulated-crash-note.ts";
 import { SimulatedProcess, type ProcessPorts, type SimulatedNode, dataPath } from "./simulated-process.ts";
 import { writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import type { PowerOutcome } from "./power-outcomes.ts";
+import type { CrashNote, Ending } from "../../kernel/contract/crash-note.ts";
 
 /** A planned crash. */
 export interface Death {
@@ -326,4 +326,34 @@ export function restoredDisk(backup: MemoryDisk, incarnation: string): MemoryDis
   // A node that was not born yet has nothing to go on from.
   if (manifest?.born === true) writeManifest(disk, dataPath, { ...manifest, restoredAs: incarnation });
   return disk;
+}
+
+/**
+ * In the crash note a process writes down what it is running, so that the next one knows what may have killed it. The
+ * note outlives the processes, and only the latest of them writes it.
+ */
+export class SimulatedCrashNote {
+  #running: Ending | undefined;
+  #latest: CrashNote | undefined;
+
+  /** Opens the note for one process. Its first access finds what earlier processes wrote, and makes it the latest process. */
+  open(): CrashNote {
+    let found: { readonly death: Ending | undefined } | undefined;
+    const take = (): Ending | undefined => {
+      const death = this.#running;
+      this.#running = undefined;
+      this.#latest = note;
+      found = { death };
+      return death;
+    };
+    const note: CrashNote = {
+      get found() {
+        return found === undefined ? take() : found.death;
+      },
+      write: (running) => {
+        if (this.#latest === note) this.#running = running;
+      },
+    };
+    return note;
+  }
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
-import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
+import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-machine.js";
 import type { TurnWatch } from "#maceken/turn/contract/turn-ports.js";
 import { parseConsent } from "#maceken/executor/start/repeated-upgrade.js";
 import { acceptingLoss } from "../../lib/accepted-loss.ts";

@@ -15,7 +15,7 @@ import type { LoggedDisk } from "./logged-disk.ts";
 import type { SimulatedSpare, SpareOptions } from "./simulated-spare.ts";
 import type { SortedStorage } from "./sorted-storage.ts";
 import type { TestDisk } from "../test-disk.ts";
-import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
+import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-machine.js";
 import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export interface Append {
