@@ -278,20 +278,14 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
       )}
       {state !== undefined && <p class="trouble">The list is {state}.</p>}
       <Status asked={asked} />
-      {answer !== undefined && <ListRows table={answer} params={params} reverse={reverse} />}
+      {answer !== undefined && <ListRows table={answer} params={params} query={query} />}
       <Pages query={query} page={answer} next={answer?.rows.at(-1)?.cursor} />
     </WithTables>
   );
 }
 
-interface ListRowsProps {
-  readonly table: ListTable;
-  readonly params: readonly string[];
-  readonly reverse: string | undefined;
-}
-
-function ListRows({ table: { list, rows, search }, params, reverse }: ListRowsProps) {
-  if (rows.length === 0) return <p>No rows here.</p>;
+function ListRows({ table, params, query: { reverse } }: { table: ListTable; params: string[]; query: Query }) {
+  const { list, rows, search } = table;
   const values = rows.map(({ row }) => row);
   const columns = values.every(isRecord) ? [...new Set(values.flatMap(Object.keys))] : undefined;
   const hasGroups = rows.some(({ group }) => group.length > 0);
@@ -302,7 +296,7 @@ function ListRows({ table: { list, rows, search }, params, reverse }: ListRowsPr
     ...(columns?.map((name) => `row.${label(name)}`) ?? ["Row"]),
   ];
   return (
-    <Table name={list.name} heads={heads}>
+    <Table name={list.name} heads={heads} none="No rows here.">
       {rows.map((each) => {
         const { cursor, group, order, row } = each;
         const fields = new Map(isRecord(row) ? Object.entries(row) : []);

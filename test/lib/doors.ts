@@ -453,7 +453,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "missing-parts",
     "narrowed-turn",
     "notes",
-    "own-parts",
     "part-metrics",
     "pauses",
     "peers",
@@ -554,6 +553,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "machines-table",
     "memory-limits",
     "merge-answers",
+    "merge-dashboards",
     "method-proxy",
     "mismatch-reports",
     "new-process",
@@ -591,7 +591,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   cluster: ["child", "kept-sources", "launch", "parent", "parent-link", "part-messages", "spare-link", "supervisor"],
   sim: [
-    "busy-handlers",
     "choices",
     "chosen-outcomes",
     "closure",

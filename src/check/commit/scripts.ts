@@ -12,7 +12,7 @@ import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { differingColumns, formatFact, leavesOf, withoutNumbers } from "../generate/facts.ts";
 import type { ModelOperation, Operations } from "../generate/operations.ts";
 import { formatClientCall } from "../generate/serializability.ts";
-import { isTargetOf, keyOfCall, servicesToCall } from "../generate/targets.ts";
+import { isTargetOf, keyOfCall, mustBeCreated, servicesToCall } from "../generate/targets.ts";
 import { Trials } from "../generate/trials.ts";
 import { answerRoot, noHints, type SeenValue } from "../generate/values.ts";
 import { callKey } from "../generate/workbench.ts";
@@ -186,7 +186,7 @@ export class Scripts {
   /** Makes each call once in each state of its service. The first two are always made, for the pairs. */
   *#newCallsAfter({ run, release }: Branch, operation: ModelOperation): Iterable<DeployedRun> {
     const runner = this.#runner;
-    const facts = [...this.#trials.facts.of(run.state)];
+    const facts = [...runner.bench.facts(run.state)];
     const calls = this.#callsIn(run, operation).slice(
       0,
       this.accepted.has(operation.name) && this.#realCalls.length === 0 ? maxKnownCalls : Infinity,
@@ -222,8 +222,7 @@ export class Scripts {
       .map((call) => ({ ...call, node: target.node }));
     const made = this.#trials.candidates(operation, { state: run.state, seen: this.#seenIn(run, operation) });
     const { state } = this.#runner.bench.nodeStates(run.state).find((node) => node.name === target.node)!;
-    const creates = (each: string): boolean => entryOf(target.type, each)?.creates === true;
-    const needsKey = !creates(method) && Object.keys(target.type.messages!).some(creates);
+    const needsKey = entryOf(target.type, method)?.creates !== true && mustBeCreated(target);
     const services = servicesToCall(target, noHints, state);
     const withRealArguments = real
       .filter((call) => isTargetOf(target, call))
@@ -249,7 +248,6 @@ export class Scripts {
       without(this.#waitsIn(before), this.#waitsIn(run)),
       without(this.#waitsIn(run), this.#waitsIn(before)),
     ];
-    const { facts } = this.#trials;
     const turn = step.call
       ? [operationOf(operations, step.call).name, run.answers.at(-1)?.ok]
       : [step.node, step.kind, step.method, step.endedEffect, step.outcome, ended];
@@ -258,7 +256,7 @@ export class Scripts {
       `waits ${ended} > ${begun} ${step.isReading}`,
       runner.hasMessages(run) && !runner.hasMessages(before) ? "sends" : "",
       // The name of a key is no feature, because there is no end of them.
-      ...differingColumns(facts.of(before.state), facts.of(run.state)).map((column) =>
+      ...differingColumns(runner.bench.facts(before.state), runner.bench.facts(run.state)).map((column) =>
         column.split(/[^\p{ID_Continue}$]+/u).findLast((word) => this.#code.identifiers.has(word)),
       ),
       ...step.effects.map(({ name }) => name),

@@ -61,7 +61,10 @@ export class PairSearch {
           yield this.#judgeLoneWait(seed, trial);
         else usable.push(trial);
       }
-      for (const trial of usable) this.#record(trial);
+      for (const { operation, call, isRefused } of usable) {
+        this.#calls.getOrInsert(operation.name, new Map()).set(callKey(call), call);
+        if (!isRefused) this.#succeeded.add(operation);
+      }
       const hasTimers = this.bench.moves(seed.state).length > 0;
       for (const [at, one] of usable.entries()) {
         // A timer of the seed state can race with a single call.
@@ -70,11 +73,6 @@ export class PairSearch {
       }
       yield undefined;
     }
-  }
-
-  #record({ operation, call, isRefused }: Trial): void {
-    this.#calls.getOrInsert(operation.name, new Map()).set(callKey(call), call);
-    if (!isRefused) this.#succeeded.add(operation);
   }
 
   /** A call that makes a handler throw without any other call. */
@@ -139,7 +137,7 @@ export class PairSearch {
     for (const [client, { operation }] of trials.entries())
       if (runs.settled.some(({ state }) => bench.answer(state, client)?.ok)) this.#succeeded.add(operation);
 
-    const oracle = new SerialOracle(bench, this.#trials.facts, calls, serial.settled);
+    const oracle = new SerialOracle(bench, calls, serial.settled);
     for (const end of runs.settled) {
       const what = oracle.violationAt(end);
       if (what !== undefined) return this.#finding(seed, calls, end, asIfOneAtATime, what);
@@ -163,7 +161,7 @@ export class PairSearch {
         .map((answer) => (answer === undefined ? "" : isRefusal(answer)))
         .join();
     const refusals = [...new Set(settled.map(refusalsAt))].sort();
-    const ends = new Set(settled.map(({ state }) => this.#trials.facts.of(state)));
+    const ends = new Set(settled.map(({ state }) => this.bench.facts(state)));
     return [refusals, ends.size, failed.length, stuck.length].join("|");
   }
 
@@ -228,7 +226,7 @@ export class PairSearch {
 
   /** Judges a call that waits by itself and that no other call releases. It is a violation only if no service could ever answer. */
   #judgeLoneWait(seed: SeedState, { operation, call, stuck }: Trial): Finding | undefined {
-    const columns = [...this.#trials.facts.of(stuck!.state).values()];
+    const columns = [...this.bench.facts(stuck!.state).values()];
     const canAnswerLater = columns.some((values) => values.includes(promiseFact));
     if (canAnswerLater || this.#operations.all.some(({ defers }) => defers)) {
       this.#trials.markUnusable(operation, call, "waits, and no single further call ends that");

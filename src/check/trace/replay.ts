@@ -10,18 +10,11 @@ import { isLiveness, type WorldDefinition } from "../../sim/world/world-definiti
 import { AppModel, type ModelOptions } from "../world/app-model.ts";
 import { traceOf } from "./trace.ts";
 import type { StepTaken } from "../tables/model.ts";
-import type { TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
+import type { Counterexample, TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
 import { walkActions } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
-
-export interface Explored {
-  readonly steps: readonly TraceStep[];
-  /** The property that the last step violates, and how. */
-  readonly property: string;
-  readonly what: string;
-}
 
 /** Walks through a world by hand: says what can happen after a step, and takes one of these turns. */
 export class Explorer {
@@ -62,14 +55,13 @@ export class Explorer {
     });
   }
 
-  /** Takes the turn with this index in `next`, and forgets the steps that came after. */
-  take(step: number, position: number): Explored {
+  /** Takes the turn with this index in `next`, forgets the steps that came after, and says what the turn violates. */
+  take(step: number, position: number): Pick<Counterexample, "steps" | "property" | "what"> {
     return withTraps(() => {
       const kept = this.#taken.slice(0, step + 1);
       this.#taken = walkActions(this.#model, [...kept.map(({ action }) => action), position]);
       const rules = new WorldRules(this.#model);
-      const { state } = this.#taken.at(-1)!;
-      const what = rules.stepsFrom?.(kept.at(-1)!.state)(state) ?? rules.violation(state) ?? "";
+      const what = rules.violationAfter(kept.at(-1)!.state, this.#taken.at(-1)!.state) ?? "";
       return { steps: this.steps, property: rules.broken, what };
     });
   }
@@ -107,10 +99,8 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
     if (!isDeepStrictEqual(names, trace.nodes))
       throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
     const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
-    const taken = walkActions(
-      model,
-      steps.map(({ action }) => action),
-    );
+    const actions = steps.map(({ action }) => action);
+    const taken = walkActions(model, actions);
     const walked = taken.length === 0 ? [] : traceOf(model, taken);
     for (const [at, step] of steps.entries()) {
       const difference = walked[at] === undefined ? "it is no longer possible" : differenceOf(step, walked[at]);
@@ -126,9 +116,7 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
     const isCompared = trace.deployed !== undefined && trace.scenario !== undefined;
     if (circleFrom === undefined && trace.criticalAt === undefined && !isCompared && isOfTheEnd(definition, property)) {
       const rules = new WorldRules(model);
-      const what =
-        (taken.length > 1 ? rules.stepsFrom?.(taken.at(-2)!.state)(last) : undefined) ?? rules.violation(last);
-      if (what === undefined || rules.broken !== property)
+      if (rules.violationAfter(taken.at(-2)?.state, last) === undefined || rules.broken !== property)
         throw different(`${JSON.stringify(property)} is no longer violated after step ${steps.length - 1}`);
     }
     return new Explorer(model, taken);

@@ -12,18 +12,16 @@ import { ByteProgress } from "../command/progress-line.ts";
 import { copyListed } from "./backup-sorted.ts";
 import { listedFilesOf } from "./listed-files.ts";
 import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
-import { inEachPart } from "./map-parts.ts";
+import { inEachPart } from "./parts-files.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { findCut } from "./parts-cut.ts";
 import { assertComplete, type RestoreSource } from "./restore-report.ts";
 
-export interface Salvaged {
-  readonly sources: readonly RestoreSource[];
-  readonly lost: readonly LostData[];
-}
-
 /** `sources`: all parts, in order. Errors: those of reading a log, whose own damage cannot be skipped. */
-export async function salvage(sources: readonly RestoreSource[], below: string): Promise<Salvaged> {
+export async function salvage(
+  sources: readonly RestoreSource[],
+  below: string,
+): Promise<{ readonly sources: readonly RestoreSource[]; readonly lost: readonly LostData[] }> {
   const disk = new NodeDisk();
   const parts = sources.map((source, index) => ({ source, to: join(below, `part-${index}`), lost: [] as LostData[] }));
   await inEachPart(parts, async ({ source: { directory: from, manifest }, to, lost }) => {
@@ -32,10 +30,8 @@ export async function salvage(sources: readonly RestoreSource[], below: string):
     const options = { from, to, salt: manifest.salt, also, onLostAnswers, manifest: () => manifest };
     assertComplete(manifest, withLogErrors(() => copyDirectory(disk, options)).turn);
   });
-  const { turns, lastTurns } = findCut(
-    sources[0]!.manifest.name,
-    parts.map(({ to }) => to),
-  );
+  const directories = parts.map(({ to }) => to);
+  const { turns, lastTurns } = findCut(sources[0]!.manifest.name, directories);
   await inEachPart(parts, async ({ source: { directory: from, manifest, archived }, to, lost }, index) => {
     const lastTurn = turns[index]!;
     const listed = listedFilesOf(to, { upTo: lastTurn === lastTurns[index] ? Infinity : lastTurn, alwaysLoads: true });

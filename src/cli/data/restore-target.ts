@@ -1,6 +1,6 @@
 /**
  * The directory or database to which `maceken restore` writes a node of one or more parts. Old data are replaced only when a
- * copy of all their parts is durable (replaced-data.ts). From the first change until the last part is complete, the target counts
+ * copy of all their parts is durable. From the first change until the last part is complete, the target counts
  * as an unfinished copy, on which no node starts.
  *
  * When one log replaces one log, taking its lock is the only check that is needed. When there are several, all are checked
@@ -9,12 +9,12 @@
  * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *moves*,
  * to another place or into more parts, without losing a turn (move.ts).
  */
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, accessSync, constants } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
+import { dirname, join, resolve, sep } from "node:path";
+import { MaceKenError, unlessThrown, messageOf } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
-import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
+import { ensureDirectory, partsName, readManifest } from "../../log/disk/data-directory.ts";
 import { requireUnlocked } from "../../log/disk/directory-lock-node.ts";
 import { type Disk, DiskError, pathIn, sizeOfFile } from "../../log/disk/disk.ts";
 import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
@@ -29,6 +29,7 @@ import {
   isUnfinished,
   markFinished,
   markUnfinished,
+  copyAsItIs,
 } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
@@ -38,9 +39,8 @@ import type { CommandInput } from "../command/command.ts";
 import { ByteProgress } from "../command/progress-line.ts";
 import { type LogTarget, type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
 import { type MovePlan, markReplaced, movedAlready } from "./move.ts";
-import { finishParts, isOfParts, lockAll, logDirectories } from "./parts-files.ts";
-import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
-import { gitIgnoreName, ignoreInGit } from "../../system/files.ts";
+import { finishParts, isOfParts, lockAll, logDirectories, contentsOf } from "./parts-files.ts";
+import { ignoreInGit } from "../../system/files.ts";
 
 /** Errors of both methods: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, MK_USAGE, and those of a database. */
 export abstract class RestoreTarget {
@@ -106,6 +106,10 @@ export function temporaryDirectory(input: CommandInput): Disposable & { readonly
   const isBeside = input.values["log"] === undefined && input.flags["dry-run"] !== true;
   const parent = isBeside ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
   mkdirSync(parent, { recursive: true });
+  return temporaryDirectoryIn(parent);
+}
+
+export function temporaryDirectoryIn(parent: string): Disposable & { readonly path: string } {
   const path = makeTemporaryDirectory(parent, "restore");
   return { path, [Symbol.dispose]: () => withLogErrors(() => removeTree(path)) };
 }
@@ -145,7 +149,8 @@ class DirectoryTarget extends RestoreTarget {
     // A lock is named after an inode. Where it cannot keep its directory open, the next new directory may get that inode.
     await locksOfParts.disposeAsync();
     if (involvesParts)
-      for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));
+      for (const entry of contentsOf(directory).filter(isOfParts))
+        withLogErrors(() => removeTree(join(directory, entry)));
     const parts: WrittenLog[] = [];
     for (const [index, to] of logDirectories(directory, this.count).entries())
       parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));
@@ -153,13 +158,9 @@ class DirectoryTarget extends RestoreTarget {
     return { directory, parts, replaced };
   }
 
-  #entries(): string[] {
-    return existsSync(this.#directory) ? withLogErrors(() => this.#disk.list(this.#directory)) : [];
-  }
-
   /** The directory itself comes first, and then the folders of its parts. */
   #lockableDirectories(): string[] {
-    const folders = this.#entries().filter((entry) => /^part-\d+$/.test(entry));
+    const folders = contentsOf(this.#directory).filter((entry) => /^part-\d+$/.test(entry));
     return ["", ...folders].map((entry) => join(this.#directory, entry)).filter(existsSync);
   }
 
@@ -167,12 +168,11 @@ class DirectoryTarget extends RestoreTarget {
   #pathOfReplaced(): string | undefined {
     const disk = this.#disk;
     const directory = this.#directory;
-    const found = this.#entries().filter(
-      (entry) => entry !== "lost+found" && entry !== gitIgnoreName && !isLockFile(entry),
-    );
+    const found = contentsOf(directory);
     const parts = readParts(directory);
     if (found.length === 0 || (parts === undefined && isUnfinished(disk, directory))) return undefined;
-    const manifest = manifestIfReadable(disk, parts === undefined ? directory : partDirectory(directory, 0));
+    const first = parts === undefined ? directory : partDirectory(directory, 0);
+    const manifest = unlessThrown(MaceKenError, () => readManifest(disk, first));
     const isOwn = (parts ?? manifest)?.name === this.name && manifest?.backup === undefined;
     if (isOwn && this.input.values["keep-old"] !== undefined) return pathOfReplaced(this.input, this.name, disk);
     const remedy =
@@ -187,15 +187,6 @@ class DirectoryTarget extends RestoreTarget {
   }
 }
 
-function manifestIfReadable(disk: Disk, directory: string): Manifest | null {
-  try {
-    return readManifest(disk, directory);
-  } catch (error) {
-    if (error instanceof MaceKenError) return null;
-    throw error;
-  }
-}
-
 /** The log of part 0 is claimed throughout. It is cleared first and written last, so it shows whether the restore is complete. */
 class DatabaseTarget extends RestoreTarget {
   readonly #log = this.input.values["log"]!;
@@ -207,14 +198,8 @@ class DatabaseTarget extends RestoreTarget {
     const files: string[][] = [];
     for (const each of names) files.push(await tryClaim(this.#log, each));
     const taken = names.find((_, index) => index >= oldCount && hasData(files[index]!));
-    if (taken !== undefined)
-      throw new MaceKenError(
-        "MK_USAGE",
-        `the database has a node ${taken}, and a part of ${this.name} needs this name`,
-        {
-          remedy: "Restore into another database.",
-        },
-      );
+    const message = `the database has a node ${taken}, and a part of ${this.name} needs this name`;
+    if (taken !== undefined) throw new MaceKenError("MK_USAGE", message, { remedy: "Restore into another database." });
     return this.#pathOfReplaced(files);
   }
 
@@ -227,18 +212,13 @@ class DatabaseTarget extends RestoreTarget {
     const replace = async (first: TargetDirectory): Promise<WrittenNode> => {
       ensureDirectory(first.disk, first.directory);
       await using _ = await lockAll([first.directory]);
-      const replaced = await withTargets(
-        this.input,
-        this.#log,
-        this.#logNames(oldCount).slice(1),
-        (others) => this.#clearOld([first, ...others], move, involvesParts),
-        options,
-      );
+      const clear = (others: readonly TargetDirectory[]) => this.#clearOld([first, ...others], move, involvesParts);
+      const replaced = await withTargets(this.#log, this.#logNames(oldCount).slice(1), clear, options);
       const parts = involvesParts ? await this.#writeOtherParts(oldCount, logs) : [];
       parts[0] = await writeLog(first, logs[0]!);
       return { directory: first.shown, parts, replaced };
     };
-    return withTarget(this.#inputFor(0), replace, options);
+    return withTarget(this.name, this.#log, replace, options);
   }
 
   /**
@@ -286,11 +266,7 @@ class DatabaseTarget extends RestoreTarget {
       ensureDirectory(target.disk, target.directory);
       return action(target);
     };
-    return withTarget(this.#inputFor(index), run, { acceptsLoss: true });
-  }
-
-  #inputFor(index: number): CommandInput {
-    return { ...this.input, arguments: { DIR: nameOfPart(this.name, index) } };
+    return withTarget(nameOfPart(this.name, index), this.#log, run, { acceptsLoss: true });
   }
 
   #logNames(count: number): string[] {
@@ -366,4 +342,55 @@ async function writeSortedFiles({ disk, directory: to, store }: LogTarget, log: 
   } catch (error) {
     throw error instanceof DiskError ? logFailure(error) : error;
   }
+}
+
+/** Returns the path of --keep-old, or its default. Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE. */
+function pathOfReplaced({ values, arguments: given }: CommandInput, name: string, disk: Disk): string {
+  const path = resolve(values["keep-old"] ?? `${name}-old-${new Date().toISOString().replace(/[-:.]/g, "")}`);
+  const remedy = "Give --keep-old a directory that does not exist yet, outside of DIR, where this user may write.";
+  if (values["log"] === undefined && path.startsWith(resolve(given["DIR"]!) + sep))
+    throw new MaceKenError("MK_USAGE", `${path} is within the directory that is replaced`, { remedy });
+  if (existsSync(path) && !withLogErrors(() => isUnfinishedBackup(disk, path)))
+    throw new MaceKenError("MK_DIRECTORY_NOT_EMPTY", `${path} already exists`, { remedy });
+  assertWritable(disk, path, remedy);
+  return path;
+}
+
+function isUnfinishedBackup(disk: Disk, path: string): boolean {
+  return disk.kind(path) === "directory" && isUnfinished(disk, path) && readParts(path) === undefined;
+}
+
+/** Checks the directory, or the nearest one above it in which it would be created. Errors: MK_DIRECTORY_UNUSABLE. */
+export function assertWritable(disk: Disk, path: string, remedy?: string): void {
+  let nearest = path;
+  while (!existsSync(nearest) && nearest !== dirname(nearest)) nearest = dirname(nearest);
+  try {
+    if (disk.kind(nearest) !== "directory") throw new Error(`${nearest} is not a directory`);
+    accessSync(nearest, constants.W_OK | constants.X_OK);
+  } catch (error) {
+    const what = `${path} cannot be written: ${messageOf(error)}`;
+    throw new MaceKenError("MK_DIRECTORY_UNUSABLE", what, {
+      cause: error,
+      ...(remedy === undefined ? {} : { remedy }),
+    });
+  }
+}
+
+/** Copies the logs in the directories `old`, one for each part, into a backup at `path`. The backup is durable on return. */
+export function keepReplaced(name: string, old: readonly string[], path: string): void {
+  const disk = new NodeDisk();
+  const progress = new ByteProgress("of the old data saved");
+  const copy = (from: string, to: string): void => {
+    copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() }, progress.add);
+    progress.clear();
+    disk.syncDirectoryNow(dirname(to));
+  };
+  withLogErrors(() => {
+    markUnfinished(disk, path);
+    ignoreInGit(path);
+    if (old.length === 1) return copy(old[0]!, path);
+    for (const [index, from] of old.entries()) if (existsSync(from)) copy(from, partDirectory(path, index));
+    finishParts(disk, path, name, old.length);
+    disk.syncDirectoryNow(dirname(path));
+  });
 }

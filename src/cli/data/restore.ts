@@ -2,7 +2,7 @@
  * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new
  * incarnation: its data get a new ID, by which peers notice the restore. The exception is a node that only moves, or gets
  * more parts (move.ts). Everything is read and checked before any data are written. An empty target is marked first
- * (early-mark.ts) and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
+ * and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
  */
 import { dirname, resolve } from "node:path";
 import { installRuntime } from "../../async/install.ts";
@@ -15,14 +15,12 @@ import { newIncarnation } from "../../node/process/random-name.ts";
 import { readParts } from "../../node/discovery/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { locationWords, logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
-import { withEarlyMark } from "./early-mark.ts";
 import { skipDamagedOption } from "./losses.ts";
-import { lockAll } from "./parts-files.ts";
+import { lockAll, contentsOf } from "./parts-files.ts";
 import { planCopies, shouldPauseEffects } from "./restore-plan.ts";
 import {
   formatOpenCalls,
@@ -31,7 +29,14 @@ import {
   type Restored,
   type RestoreSource,
 } from "./restore-report.ts";
-import { RestoreTarget, temporaryDirectory } from "./restore-target.ts";
+import { RestoreTarget, temporaryDirectory, assertWritable } from "./restore-target.ts";
+import { existsSync, rmdirSync } from "node:fs";
+import { isName } from "../../base/address.ts";
+import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
+import { unfinishedName } from "../../log/disk/manifest.ts";
+import { markFinished } from "../../log/reading/copy-directory.ts";
+import { withTarget } from "../command/target-directory.ts";
+import { readMarker } from "./move.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -115,7 +120,7 @@ export const command: CommandSpec = {
   run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput): Promise<void> {
   const { BACKUP: backup, DIR: directory } = input.arguments;
   const { log, parts } = input.values;
   const isDry = input.flags["dry-run"] === true;
@@ -132,11 +137,11 @@ async function run(input: CommandInput): Promise<number> {
   if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
-  const restoreAll = (): Promise<number> => restoreFrom(input, backup, count);
+  const restoreAll = (): Promise<void> => restoreFrom(input, backup, count);
   return isDry ? restoreAll() : withEarlyMark(input, restoreAll);
 }
 
-async function restoreFrom(input: CommandInput, backup: string, count: number | undefined): Promise<number> {
+async function restoreFrom(input: CommandInput, backup: string, count: number | undefined): Promise<void> {
   const parts =
     input.values["at"] === undefined && !backup.includes("://") ? await partsAt(backup, undefined) : undefined;
   const { isArchive, withArchived } = await import("./archived-moment.ts");
@@ -147,23 +152,18 @@ async function restoreFrom(input: CommandInput, backup: string, count: number | 
     const sources = (parts?.places ?? [backup]).map((each) => ({ directory: each }));
     return restore(input, sources, count);
   }
-  return withArchived(command, input, backup, (moments, skipped) =>
-    restore(
-      input,
-      moments.map((archived) => ({ directory: archived.directory, archived })),
-      count,
-      skipped,
-    ),
-  );
+  return withArchived(command, input, backup, (moments, skipped) => {
+    const sources = moments.map((archived) => ({ directory: archived.directory, archived }));
+    return restore(input, sources, count, skipped);
+  });
 }
 
-async function runRenewal(log: string, input: CommandInput): Promise<number> {
+async function runRenewal(log: string, input: CommandInput): Promise<void> {
   const pausesEffects = shouldPauseEffects(input);
   const nodes = await renewAll(log, pausesEffects);
   const renewed = `${nodes.join(", ") || "no node"}: peers notice at the next contact that the data are older\n`;
   if (input.flags["json"] === true) await printJson({ nodes, ...(pausesEffects && { pausesEffects }) });
   else await print(pausesEffects ? `${renewed}${formatPausedEffects("NAME --log URL")}\n` : renewed);
-  return exitCode.ok;
 }
 
 /**
@@ -204,7 +204,7 @@ async function restore(
   found: readonly Omit<RestoreSource, "manifest">[],
   count = found.length,
   skipped: readonly string[] = [],
-): Promise<number> {
+): Promise<void> {
   const sources = found.map(({ directory, archived }) => ({
     ...requireDirectory(new NodeDisk(), directory),
     archived,
@@ -225,7 +225,6 @@ async function restore(
   const restored: Restored = { ...report, ...(skipped.length > 0 && { skipped }) };
   if (input.flags["json"] === true) await printJson(restored);
   else await print(formatRestored(restored, target === undefined ? "DIR" : locationWords(resolved)));
-  return exitCode.ok;
 }
 
 /** Errors: MK_PARTS_DIFFER. */
@@ -284,4 +283,56 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
+}
+
+/** The content of the marker. `markReplaced` changes it before any data are written. */
+const earlyText = "reading the source";
+
+/**
+ * Marks an empty target as an unfinished copy before the source is read. Reading may take hours, and after a kill in that time a node
+ * would start there without data. A target with data needs no such mark, because they stay whole until restore-target.ts replaces them.
+ * If `restore` fails before it has written anything, the target is left as it was. Errors: those of `RestoreTarget`.
+ */
+async function withEarlyMark<T>(input: CommandInput, restore: () => Promise<T>): Promise<T> {
+  const location = input.arguments["DIR"]!;
+  const { log } = input.values;
+  if (!(await (log === undefined ? isEmptyDirectory(resolve(location)) : isEmptyLog(log, location)))) return restore();
+  const created = log === undefined ? missingDirectories(resolve(location)) : [];
+  const change = (action: (disk: Disk, directory: string) => void): Promise<void> =>
+    withTarget(location, log, async ({ disk, directory }) => withLogErrors(() => action(disk, directory)), {
+      acceptsLoss: true,
+    });
+  await change((disk, directory) => {
+    disk.makeDirectory(directory);
+    writeWholeFile(disk, pathIn(directory, unfinishedName), [Buffer.from(earlyText)]);
+    disk.syncDirectoryNow(directory);
+  });
+  try {
+    return await restore();
+  } catch (error) {
+    try {
+      await change((disk, directory) => {
+        if (readMarker(directory) === earlyText) markFinished(disk, directory);
+      });
+      for (const directory of created) rmdirSync(directory);
+    } catch {
+      // The target stays an unfinished copy, which a start says. The first error is the one to report.
+    }
+    throw error;
+  }
+}
+
+function isEmptyDirectory(directory: string): boolean {
+  assertWritable(new NodeDisk(), directory);
+  return contentsOf(directory).length === 0;
+}
+
+async function isEmptyLog(log: string, name: string): Promise<boolean> {
+  const { filesInDatabase } = await import("../../node/discovery/parts-table.ts");
+  return isName(name) && (await filesInDatabase(log, name)).length === 0;
+}
+
+/** The innermost comes first. */
+function missingDirectories(path: string): string[] {
+  return existsSync(path) || path === dirname(path) ? [] : [path, ...missingDirectories(dirname(path))];
 }

@@ -3,12 +3,13 @@ import { formatName } from "../../base/service-key.ts";
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
+import type { Timetable } from "../../turn/state/timetable.ts";
 import { formatValueList } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 
-export interface TimerReport {
+export interface TimerReport extends Pick<Timetable, "name" | "cron" | "months" | "timeZone" | "catchUp"> {
   readonly id: number;
   /** `bank.onTick("x")` */
   readonly what: string;
@@ -17,11 +18,6 @@ export interface TimerReport {
   readonly dueAt: string;
   /** 0 for a timer that fires once. */
   readonly periodMs: number;
-  readonly name?: string;
-  readonly cron?: string;
-  readonly months?: number;
-  readonly timeZone?: string;
-  readonly catchUp?: true;
   /** Only in a listing by filter: `NAME@ID`, by which the timer is found whether its key sleeps or not. */
   readonly idInKey?: string;
 }
@@ -35,16 +31,9 @@ export interface TimerReports {
 }
 
 /** How many timers there are, and the first `max` in the order in which they are due. */
-export function soonestTimers(
-  state: NodeState,
-  max: number,
-): { readonly count: number; readonly first: readonly TimerReport[] } {
-  const { first, count } = firstItems(
-    state.timers.values(),
-    max,
-    (a, b) => a.dueAt - b.dueAt || a.id - b.id,
-    isOfProgram,
-  );
+export function soonestTimers(state: NodeState, max: number): { count: number; first: readonly TimerReport[] } {
+  const ofProgram = state.timers.values().filter(isOfProgram);
+  const { first, count } = firstItems(ofProgram, max, (a, b) => a.dueAt - b.dueAt || a.id - b.id);
   return { count, first: first.map((timer) => timerReport(timer, state)) };
 }
 
@@ -74,12 +63,8 @@ export function timerReport(timer: TimerState, state: NodeState): TimerReport {
 }
 
 /** `every 90 s`, or `0 2 * * * in Europe/Berlin`; empty for a timer that fires once. */
-export function rhythmOf({
-  periodMs,
-  cron,
-  months,
-  timeZone,
-}: Pick<TimerReport, "periodMs" | "cron" | "months" | "timeZone">): string {
+export function rhythmOf(timer: Pick<TimerReport, "periodMs" | "cron" | "months" | "timeZone">): string {
+  const { periodMs, cron, months, timeZone } = timer;
   if (months !== undefined) return `every ${months === 1 ? "month" : `${months} months`} in ${timeZone}`;
   if (cron !== undefined) return `${cron} in ${timeZone}`;
   return periodMs === 0 ? "" : `every ${exactSpan(periodMs)}`;
