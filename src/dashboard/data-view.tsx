@@ -122,14 +122,10 @@ function KindView({ overview, query }: { readonly overview: Overview; readonly q
   );
 }
 
-interface PagesProps {
-  readonly query: Query;
-  readonly page: OfParts<KeyTable | ListTable> | undefined;
-  readonly next: string | undefined;
-}
+type Page = OfParts<KeyTable | ListTable>;
 
 /** For each later page, the tab keeps the address of the page from which it was opened. An inactive link keeps its space. */
-function Pages({ query, page, next }: PagesProps) {
+function Pages({ query, page, next }: { query: Query; page: Page | undefined; next: string | undefined }) {
   const linkFor = (after: string | undefined): string => linkToData({ ...query, after });
   const own = linkFor(query["after"]);
   const first = query["after"] === undefined ? undefined : linkFor(undefined);

@@ -125,7 +125,8 @@ export class FakedEffects {
   run(process: SimulatedProcess, request: EffectRequest): void {
     if (this.#isOfWorld(request.name)) {
       try {
-        const outcome = this.#chosen.of(request, this.#ports.world!, this.#ports.timeline.choices);
+        const { world, timeline } = this.#ports;
+        const outcome = this.#chosen.of(request, world!, (count) => timeline.choices.choose(count, "effect"));
         return this.#send(process, { kind: "effectDone", key: request.key, outcome });
       } catch (error) {
         return this.#ports.progress.fail(error);

@@ -593,7 +593,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   sim: [
     "choices",
     "chosen-outcomes",
-    "closure",
+    "declarations",
     "format-values",
     "handlers",
     "kernel-tap",

@@ -15,6 +15,7 @@ const folder = scratchDirectory("repeating");
 
 const accounts = `
 import { app, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
+import { always, call, eventually, world } from "maceken/sim";
 
 class Account extends Service {
   static readonly messages: Messages<Account> = { send: true, receive: true };

@@ -191,6 +191,14 @@ export function readTrace(text: string, name: string): TraceFile {
     );
   for (const [field, isRight] of Object.entries(fields))
     if (!isRight(value[field])) throw wrong(`\`${field}\` is missing or has a wrong value`);
+  if (value["refined"] === undefined)
+    throw new MaceKenError(
+      "MK_TRACE_INVALID",
+      `${name} is from a release before 0.3.0, which numbered the steps differently`,
+      {
+        remedy: "Run the check again, to get a new trace.",
+      },
+    );
   const trace = value as unknown as TraceFile;
   const count = trace.steps.length;
   if (count === 0) throw wrong("it has no steps");
@@ -239,7 +247,7 @@ const fields: Readonly<Record<string, Test>> = {
   faults: maybe(list((value) => value === "lost disk" || value === "restored backup")),
   crashes: maybe(isCount),
   closely: maybe((value) => value === true),
-  refined: record({ bounded: maybe(list(isText)), firings: maybe(isCount) }),
+  refined: maybe(record({ bounded: maybe(list(isText)), firings: maybe(isCount) })),
   from: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
   apps: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
   scenario: maybe(isText),

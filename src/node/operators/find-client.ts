@@ -4,7 +4,6 @@
  */
 import { isName } from "../../base/address.ts";
 import type { Findings, Hit, HitKind } from "../../observe/state/hits.ts";
-import { unlessThrown } from "../../base/error.ts";
 
 /** What a node answers at POST /find. */
 export interface NodeFindings extends Findings {
@@ -194,7 +193,11 @@ export function notFromNode(): NotSearched {
 function objectIn(text: string, token: string | undefined): DashboardReply["json"] {
   const hidden = (_: string, value: unknown): unknown =>
     typeof value === "string" && token !== undefined ? value.replaceAll(token, "(token)") : value;
-  return Object(unlessThrown(Error, () => JSON.parse(text, hidden))) as DashboardReply["json"];
+  try {
+    return Object(JSON.parse(text, hidden)) as DashboardReply["json"];
+  } catch {
+    return {};
+  }
 }
 
 /** Asks one node, and always has a result. */

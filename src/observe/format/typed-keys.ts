@@ -2,7 +2,6 @@
 import { partOfName } from "../../base/part.ts";
 import { maxKeyLength, nameOfKey, nameOfPath } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import { unlessThrown } from "../../base/error.ts";
 
 const quoted = /"(?:[^"\\]|\\.)*"/sy;
 /** This is enough for two parameters whose characters are all escaped, and for the names of their kinds. */
@@ -34,7 +33,11 @@ function unquote(text: string): string {
   const json = text.replace(/\\(?:u\{(10[0-9a-f]{4}|[0-9a-f]{1,5})\}|.)/gs, (written, code?: string) =>
     code === undefined ? written : JSON.stringify(String.fromCodePoint(Number.parseInt(code, 16))).slice(1, -1),
   );
-  return unlessThrown(SyntaxError, () => JSON.parse(json) as string) ?? text;
+  try {
+    return JSON.parse(json) as string;
+  } catch {
+    return text;
+  }
 }
 
 /**

@@ -1,3 +1,7 @@
+/**
+ * Compares two object graphs that have no object in common: a breadth-first walk pairs the objects of the same class at the same
+ * path. The log (describe-visits.ts) and the model checker (check/node/state-difference.ts) put the pairs into their own words.
+ */
 import { fieldsOf, isArrayKey } from "../format/view.ts";
 import { type GraphStep, stepText } from "../state/graph-paths.ts";
 import { canHaveChildren } from "../../heap/classes/children.ts";

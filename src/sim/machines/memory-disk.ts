@@ -279,7 +279,9 @@ export class MemoryDisk implements Disk {
     return this.copiesOnWrite ? Math.max(0, this.capacityBytes - this.usedBytes) : Infinity;
   }
 
-  readonly crc32: Disk["crc32"] = crc32;
+  crc32(bytes: Uint8Array, seed: number, start: number, end: number): number {
+    return crc32(bytes, seed, start, end);
+  }
 
   zeros(bytes: Uint8Array): boolean {
     return bytes.every((byte) => byte === 0);

@@ -11,7 +11,6 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { type YieldPosition, yieldPositionOf, type Batch } from "../../turn/state/yielded-values.ts";
 import type { EffectRequest } from "../../kernel/contract/kernel-effect.ts";
-import { type ChoiceSource, oneOf } from "../time/choices.ts";
 import { copyOfOutcome } from "./message-copies.ts";
 import type { WorldDefinition } from "./world-definition.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
@@ -23,6 +22,11 @@ export function nextOutcomes(world: WorldDefinition, effect: EffectState): reado
   return position === undefined ? world.outcomesOf(effect.name, effect.args) : nextBatches(world, effect, position);
 }
 
+/** Returns a number below its argument. */
+type Choose = (count: number) => number;
+
+const oneOf = <T>(options: readonly T[], choose: Choose): T => options[choose(options.length)]!;
+
 export class ChosenOutcomes {
   readonly #byKey = new Map<string, Outcome<unknown>>();
 
@@ -30,11 +34,10 @@ export class ChosenOutcomes {
    * Returns a copy of the outcome. For an effect that yields, it is the batch behind `position`, which may be another one
    * after a crash. Errors: MK_WORLD_INVALID.
    */
-  of(request: EffectRequest, world: WorldDefinition, choices: ChoiceSource): Outcome<unknown> {
+  of(request: EffectRequest, world: WorldDefinition, choose: Choose): Outcome<unknown> {
     const { key, name, args, position } = request;
-    if (position !== undefined) return copyOfOutcome(randomBatch(nextBatches(world, request, position), choices));
-    const choose = (): Outcome<unknown> => oneOf(choices, world.outcomesOf(name, args), "effect");
-    return copyOfOutcome(this.#byKey.getOrInsertComputed(key, choose));
+    if (position !== undefined) return copyOfOutcome(randomBatch(nextBatches(world, request, position), choose));
+    return copyOfOutcome(this.#byKey.getOrInsertComputed(key, () => oneOf(world.outcomesOf(name, args), choose)));
   }
 }
 
@@ -71,13 +74,13 @@ function nextBatches(
 }
 
 /** One of the possible answers, with as many values as chance decides. */
-function randomBatch(outcomes: readonly Outcome<unknown>[], choices: ChoiceSource): Outcome<unknown> {
-  const outcome = oneOf(choices, outcomes, "effect");
+function randomBatch(outcomes: readonly Outcome<unknown>[], choose: Choose): Outcome<unknown> {
+  const outcome = oneOf(outcomes, choose);
   if (!outcome.ok || (outcome.value as Batch).isLast) return outcome;
   const { values, plan } = outcome.value as Batch & { readonly plan: Plan };
-  const more = choices.choose(plan.values.length + 1, "effect");
+  const more = choose(plan.values.length + 1);
   const rest: Plan = { ...plan, values: plan.values.slice(more) };
-  const isLast = rest.values.length === 0 && choices.choose(2, "effect") === 0;
+  const isLast = rest.values.length === 0 && choose(2) === 0;
   return { ok: true, value: { values: [...values, ...plan.values.slice(0, more)], isLast, plan: rest } };
 }
 
