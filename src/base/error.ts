@@ -254,6 +254,15 @@ export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => un
   };
 }
 
+/** Returns undefined if the action throws. It is for an action whose failure needs no report, whatever the cause. */
+export function attempt<T>(action: () => T): T | undefined {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns undefined if the action throws an error of this class. Any other error is thrown on. */
 export function unlessThrown<T>(type: abstract new (...args: never[]) => object, action: () => T): T | undefined {
   try {

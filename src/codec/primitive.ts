@@ -6,6 +6,10 @@ import type { Reader } from "./reader.ts";
 import { tag } from "./tags.ts";
 import type { Writer } from "./writer.ts";
 
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
+
 /** Whether a message can carry the value and nobody can change it, so that it needs no copy. */
 export function isImmutable(value: unknown): boolean {
   return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");

@@ -6,6 +6,7 @@
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { workingNames } from "./working-directory.ts";
+import { attempt } from "../base/error.ts";
 
 /** Only the first descriptors are examined, because a node opens its log before it has many connections. */
 const maxOpenFiles = 1_000;
@@ -63,9 +64,5 @@ function fromHere(pid: number, path: string): string[] {
 
 /** Errors are ignored, because a process may end, close its files, or belong to another user. */
 function orNone<T>(visit: () => T[]): T[] {
-  try {
-    return visit();
-  } catch {
-    return [];
-  }
+  return attempt(visit) ?? [];
 }

@@ -6,7 +6,7 @@
 import { lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, uptime } from "node:os";
 import { join, resolve } from "node:path";
-import { MaceKenError, messageOf } from "../base/error.ts";
+import { attempt, MaceKenError, messageOf } from "../base/error.ts";
 import { wallMs } from "../base/timers-node.ts";
 import { bootName, isLockFile } from "../log/disk/data-directory.ts";
 import { isSortedFile } from "../log/disk/file-names.ts";
@@ -57,11 +57,8 @@ export function clearWorkingDirectory(path: string, keepsSorted: boolean): void 
     isLockFile(name) || (isSameBoot && (isSortedFile(name) || name === bootName));
   for (const name of readdirSync(path)) if (!stays(name)) rmSync(join(path, name), { recursive: true });
   if (boot === undefined || isSameBoot) return;
-  try {
-    writeFileSync(marker, boot);
-  } catch {
-    // Without the marker, the next start fetches all files.
-  }
+  // Without the marker, the next start fetches all files.
+  attempt(() => writeFileSync(marker, boot));
 }
 
 /** Identifies this run of the operating system. Outside Linux it is the time of the boot, which changes when the clock is set. */

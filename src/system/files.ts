@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { attempt } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 
 /** An operation on a file that another program holds is tried again for this long. */
@@ -160,11 +161,7 @@ export function holdDirectory(directory: string): (() => void) | "taken" {
  * letters, and its native form does not.
  */
 export function isSamePath(one: string, other: string): boolean {
-  try {
-    return one === other || realpathSync.native(one) === realpathSync.native(other);
-  } catch {
-    return false;
-  }
+  return one === other || attempt(() => realpathSync.native(one) === realpathSync.native(other)) === true;
 }
 
 export const gitIgnoreName = ".gitignore";
@@ -180,9 +177,5 @@ export function ignoreInGit(directory: string): void {
 
 /** Undefined if the file is missing, or cannot be read. */
 export function textIfReadable(path: string | URL): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
+  return attempt(() => readFileSync(path, "utf8"));
 }

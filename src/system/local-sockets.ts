@@ -2,6 +2,7 @@
 import { closeSync, openSync, symlinkSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { attempt } from "../base/error.ts";
 
 /** The longest path of a socket in bytes, without its final zero. Some versions of Node cut off longer ones without an error. */
 export function maxSocketPathBytes(): number {
@@ -57,7 +58,8 @@ export async function withShortPath<T>(
   try {
     return await action(link);
   } finally {
-    if (link !== undefined) removeLink(link);
+    // A link that stays behind does no harm, and an error here would lose the result of the action.
+    if (link !== undefined) attempt(() => unlinkSync(link));
   }
 }
 
@@ -67,13 +69,5 @@ function tryLink(target: string, path: string): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-function removeLink(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch {
-    // A link that stays behind does no harm, and an error here would lose the result of the action.
   }
 }

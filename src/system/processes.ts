@@ -1,5 +1,6 @@
 /** Where Linux, macOS and Windows differ in what they tell about processes. */
 import { readlinkSync, statSync } from "node:fs";
+import { attempt } from "../base/error.ts";
 import { wallMs } from "../base/timers-node.ts";
 import { textIfReadable } from "./files.ts";
 
@@ -47,11 +48,7 @@ export function whatStopped(pid: number | undefined): "signal" | "debugger" | un
 
 /** The name space within which process IDs are valid. Systems without name spaces count as one. */
 export function processSpace(): string {
-  try {
-    return /\d+/.exec(readlinkSync("/proc/self/ns/pid"))![0];
-  } catch {
-    return "0";
-  }
+  return attempt(() => /\d+/.exec(readlinkSync("/proc/self/ns/pid"))![0]) ?? "0";
 }
 
 /** Whether `/proc/PID/root` leads to the files as another process sees them. */

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { evaluate } from "#maceken/cli/operate/query.js";
+import { evaluate } from "#maceken/cli/operate/query-expression.js";
 import { csvCell, rowsOf } from "#maceken/cli/operate/query-rows.js";
 import { plainOf } from "#maceken/observe/format/plain-value.js";
 import { call, Folder } from "../lib/harness.ts";

@@ -396,9 +396,9 @@ const turns: readonly Mutant[] = [
     name: "refusal-keeps-outputs",
     file: "executor/executor.js",
     invariant: "K1",
-    find: "if (refusal !== undefined)\n                return this.#consumer.refuse(turn, input, refusal, writer, clock, options);",
+    find: "if (refusal !== undefined)\n                return this.#consumer.refuse(turn, job, refusal);",
     replace:
-      "if (refusal !== undefined && (refusal !== failure || turn.sends.count > 99))\n                return this.#consumer.refuse(turn, input, refusal, writer, clock, options);\n            if (failure !== undefined)\n                turn.settleDeferred(turn.deferReply(), { ok: false, error: failure });",
+      "if (refusal !== undefined && (refusal !== failure || turn.sends.count > 99))\n                return this.#consumer.refuse(turn, job, refusal);\n            if (failure !== undefined)\n                turn.settleDeferred(turn.deferReply(), { ok: false, error: failure });",
     why: "a rejection does not undo what its handler did",
   },
   {
@@ -446,7 +446,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "recovery-trusts-the-cache",
-    file: "log/reading/recover.js",
+    file: "log/writing/fresh-segment.js",
     invariant: "K8",
     find: "if (tail !== undefined && chain.lastGroup > chain.durableGroup) {",
     replace: "if (tail === null) {",
@@ -510,7 +510,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "segment-name-not-synced",
-    file: "log/writing/segments.js",
+    file: "log/writing/segment-reserve.js",
     invariant: "K1",
     find: "if (!next.nameDurable) {\n            this.#disk.syncDirectoryNow(this.#directory);",
     replace: "if (!next.nameDurable) {",
@@ -542,7 +542,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "epoch-stays",
-    file: "log/reading/recover.js",
+    file: "log/writing/fresh-segment.js",
     invariant: "K8",
     find: "const use = Math.max(0, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0) + 1;",
     replace: "const use = Math.max(1, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0);",

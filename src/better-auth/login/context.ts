@@ -2,9 +2,10 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHmac } from "node:crypto";
 import type { Auth, AuthContext, User, Where } from "better-auth";
-import { type MaceKenAdapter, macekenAdapter, type LoginsClient } from "../adapter/adapter.ts";
+import { type MaceKenAdapter, macekenAdapter } from "../adapter/adapter.ts";
 import type { TenantLoginOptions } from "./options.ts";
 import type { StoredMail } from "./outbox.ts";
+import { WriteGate } from "./write-gate.ts";
 
 export type BetterAuthApi = typeof import("better-auth/api") & typeof import("better-auth/cookies");
 
@@ -87,33 +88,4 @@ export function whereEqual(fields: Readonly<Record<string, string>>): Where[] {
 /** The plugin `admin` ends the sessions of a banned user, but leaves their API keys. */
 export function isBanned({ banned, banExpires }: User & { banned?: boolean; banExpires?: Date | null }): boolean {
   return banned === true && (!banExpires || banExpires > new Date());
-}
-
-// Lets the retry of a request win, by holding back the other commits of this process. Otherwise a stolen session or API
-// key could prevent its own revocation, by changing its records during every try.
-
-/** A retry that waits for a provider delays the others only for this long. */
-const maxHoldMs = 2_000;
-
-class WriteGate {
-  #hold: { readonly request: object; readonly ended: Promise<void> } | undefined;
-
-  /** Retries run one at a time, so there is one holder. Returns the function that ends the hold. */
-  hold(request: object): () => void {
-    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-    this.#hold = { request, ended };
-    setTimeout(end, maxHoldMs).unref();
-    return end;
-  }
-
-  guard(connect: LoginsClient, currentRequest: () => object | undefined): LoginsClient {
-    return (options) => ({
-      read: (step) => connect(options).read(step),
-      unchanged: (versions, stamp) => connect(options).unchanged(versions, stamp),
-      write: async (batch) => {
-        if (!batch.isTrial && this.#hold?.request !== currentRequest()) await this.#hold?.ended;
-        return connect(options).write(batch);
-      },
-    });
-  }
 }

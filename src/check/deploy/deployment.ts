@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { attempt, MaceKenError, messageOf } from "../../base/error.ts";
 import { contentHash } from "../../base/hash.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { classPathOf } from "../../compile/text/class-path.ts";
@@ -182,12 +182,8 @@ function hasSameCode(one: string, other: string): boolean {
     const text = readFileSync(file, "utf8");
     return structureOf(new Declarations().add(file, isTypeScript(file) ? stripTypes(text, file, "module").code : text));
   };
-  try {
-    return codeOf(one) === codeOf(other);
-  } catch {
-    // The release may have files that do not compile, and that no app imports.
-    return false;
-  }
+  // The release may have files that do not compile, and that no app imports.
+  return attempt(() => codeOf(one) === codeOf(other)) ?? false;
 }
 
 function sourceOf(files: readonly string[]): AppSource {

@@ -2,6 +2,7 @@
  * A shape is as much of a type or a schema as is needed to generate small values of it. type-shapes.ts reads shapes from
  * TypeScript, schemas.ts reads them from schemas, and values.ts generates the values.
  */
+import { isPlainObject } from "../../codec/primitive.ts";
 
 export type ValueShape = (
   | { readonly kind: "string" }
@@ -87,15 +88,11 @@ function childrenOf(shape: ValueShape): readonly ValueShape[] {
   }
 }
 
-export function isPlain(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
-}
-
 export function shapeOfValue(value: unknown): ValueShape {
   if (typeof value === "string") return { kind: "string" };
   if (typeof value === "number") return { kind: "number" };
   if (typeof value === "boolean") return choiceOf(true, false);
   if (Array.isArray(value)) return { kind: "tuple", items: value.map(shapeOfValue) };
-  if (isPlain(value)) return objectOf(Object.entries(value).map(([key, each]) => [key, shapeOfValue(each)]));
+  if (isPlainObject(value)) return objectOf(Object.entries(value).map(([key, each]) => [key, shapeOfValue(each)]));
   return choiceOf(value);
 }

@@ -12,10 +12,10 @@ import { differingColumns, keysSuffix, leavesOf } from "./facts.ts";
 import { callsToTry, type ModelOperation, type Operations } from "./operations.ts";
 import { type Reached, type Runs, runsFrom } from "./runs.ts";
 import { answerKind, formatClientCall, isRefusal } from "./serializability.ts";
-import { isPlain } from "./shapes.ts";
 import { callWithKey, columnWithoutKey, keyOfCall, keysAsHints, valuesOfKey } from "./targets.ts";
 import { answerRoot, inventedPeople, inventedThings, type SeenValue } from "./values.ts";
 import { type Move, setupClient, type Workbench } from "./workbench.ts";
+import { isPlainObject } from "../../codec/primitive.ts";
 
 /** A state in which nothing is in progress, with the calls that lead to it. */
 export interface SeedState {
@@ -114,7 +114,7 @@ export class Trials {
       .flatMap((node) => [...node.state.services.values()])
       .flatMap((service) => Object.entries(service))
       .flatMap(([where, field]) => {
-        const keys = isPlain(field) ? Object.keys(field) : [];
+        const keys = isPlainObject(field) ? Object.keys(field) : [];
         return keys.slice(0, maxHintsPerColumn).map((value) => ({ where, value }));
       });
   }
@@ -172,7 +172,7 @@ export class Trials {
     }
     const answer = answerAt(end);
     // Strings and objects often echo the arguments, which would put every call into a class of its own.
-    const mayEcho = typeof answer.value === "string" || isPlain(answer.value);
+    const mayEcho = typeof answer.value === "string" || isPlainObject(answer.value);
     const kind = mayEcho ? isRefusal(answer) : answerKind(answer);
     const changed = differingColumns(this.#bench.facts(before), this.#bench.facts(end.state));
     const columns = new Set(changed.map((column) => columnWithoutKey(operation.target, withoutMapKeys(column))));

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { basename, parse, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { attempt } from "../../base/error.ts";
 import { buildUrl, packageUrl } from "../../base/package-location-node.ts";
 import { splitClassName } from "../../base/frame-class.ts";
 import { allClasses } from "../../heap/classes/class-registry.ts";
@@ -116,13 +117,7 @@ const sources = new Map<string, readonly string[]>();
 
 /** Returns the lines of the file, or none if it cannot be read. */
 export function sourceOf({ file }: SourceLocation): readonly string[] {
-  return sources.getOrInsertComputed(file, () => {
-    try {
-      return readFileSync(file, "utf8").split(/\r?\n/);
-    } catch {
-      return [];
-    }
-  });
+  return sources.getOrInsertComputed(file, () => attempt(() => readFileSync(file, "utf8").split(/\r?\n/)) ?? []);
 }
 
 /** The first line of the location's file, from line `from` on, for which `isIt` is true. */

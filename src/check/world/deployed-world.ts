@@ -10,6 +10,7 @@ import {
 import { DeployedNode } from "../node/deployed-node.ts";
 import { type NodePorts, phases } from "../node/node-moment.ts";
 import { type DeployingModel, ModelDeployments, type Releases, type Stage } from "./model-deployments.ts";
+import { attempt } from "../../base/error.ts";
 
 export interface StagedView extends WorldView {
   readonly stage: Stage;
@@ -46,7 +47,7 @@ export function withDeployment(present: WorldDefinition, releases: Releases): De
   ];
   const constraint: Predicate = (view) => {
     if (stageOf(view) === "new") return present.constraint!(view);
-    return [present, before].every((world) => attempt(world.constraint, view) !== false);
+    return [present, before].every((world) => tryPredicate(world.constraint, view) !== false);
   };
   const nodes = new Map([...present.nodes, ...[...before.nodes].filter(([name]) => !present.nodes.has(name))]);
   const codeOf = (node: string): [NodeCode, NodeCode?] => {
@@ -84,12 +85,8 @@ const judgedAfterRollback: ReadonlySet<string> = new Set(["always", "step", "lea
 const stageOf = (view: WorldView): Stage => (view as StagedView).stage;
 
 /** Runs a predicate on a state that it was not written for. Returns undefined if it throws. */
-function attempt(predicate: Predicate | undefined, view: WorldView): boolean | undefined {
-  try {
-    return predicate && predicate(view) === true;
-  } catch {
-    return undefined;
-  }
+function tryPredicate(predicate: Predicate | undefined, view: WorldView): boolean | undefined {
+  return predicate && attempt(() => predicate(view) === true);
 }
 
 /** Returns a property that is judged only in one stage, or none if that cannot be done. */
@@ -115,7 +112,7 @@ function staged(property: AnyProperty, stage: Stage, before: WorldDefinition): A
       // It may have come true before the deployment. After a rollback, only the old world can say whether it has.
       const old = earlier?.kind === "eventually" ? earlier.holds : undefined;
       const hasComeTrue: Predicate = (view) =>
-        attempt(property.holds, view) === true || (attempt(old, view) ?? stageOf(view) === "back");
+        tryPredicate(property.holds, view) === true || (tryPredicate(old, view) ?? stageOf(view) === "back");
       return [{ ...property, holds: inStage(property.holds, hasComeTrue) }];
     }
     default:

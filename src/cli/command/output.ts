@@ -4,7 +4,7 @@
  * ends.
  */
 import { writeSync } from "node:fs";
-import { MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
+import { attempt, MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { withKeyPaths } from "../../observe/format/json-names.ts";
@@ -12,11 +12,8 @@ import { programFrames } from "../../observe/format/program-frames.ts";
 
 /** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
 export function printNow(text: string): void {
-  try {
-    writeSync(1, text);
-  } catch {
-    // stdout is closed, or a full pipe. Neither may stop the node.
-  }
+  // stdout may be closed, or a full pipe. Neither may stop the node.
+  attempt(() => writeSync(1, text));
 }
 
 let hasErrorListener = false;
@@ -57,11 +54,8 @@ export function printWarning(text: string): void {
 }
 
 export function printError(error: unknown, json: boolean): void {
-  try {
-    writeSync(2, visibleText(`${json ? JSON.stringify(errorAsJson(error)) : errorAsText(error)}\n`));
-  } catch {
-    // Nobody reads stderr. The exit code still reports the failure.
-  }
+  // If nobody reads stderr, the exit code still reports the failure.
+  attempt(() => writeSync(2, visibleText(`${json ? JSON.stringify(errorAsJson(error)) : errorAsText(error)}\n`)));
 }
 
 function errorAsText(error: unknown): string {

@@ -16,12 +16,7 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { unfinishedName } from "../../log/disk/manifest.ts";
-import {
-  readDirectory,
-  requireDirectory,
-  requireIntactLog,
-  kernelWithoutApp,
-} from "../../observe/log/read-directory.ts";
+import { readDirectory } from "../../observe/log/read-directory.ts";
 import { uniqueSuffixOf } from "../../protocol/incarnation.ts";
 import { isSamePath, retryWhileHeld } from "../../system/files.ts";
 import type { CommandInput } from "../command/command.ts";
@@ -30,12 +25,10 @@ import { withDirectory } from "../command/log-option.ts";
 import { type LogTarget, withTargets } from "../command/target-directory.ts";
 import { lockAll } from "./parts-files.ts";
 import type { RestoreSource } from "./restore-report.ts";
-import { createHash } from "node:crypto";
-import { KernelLoader } from "../../kernel/kernel-loader.ts";
-import { LogFollower } from "../../log/reading/log-follower.ts";
+import { readLogEnd, type LogEnd } from "./log-end.ts";
 
 export interface MovePlan {
-  /** The fingerprints of the logs of all old parts. */
+  /** The fingerprints of the logs of all old parts (log-end.ts). */
   readonly fingerprint: string;
   /** Whether the data that move are those in the target. */
   readonly isInPlace: boolean;
@@ -247,41 +240,4 @@ async function withLockedLogs(
   const directories = places.map((location) => resolve(location));
   await using _ = await lockAll(directories.filter((directory) => !isLocked(directory)));
   await action(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
-}
-
-/** How a log ends, so that two logs can be checked for having the same turns. */
-interface LogEnd {
-  /** Equal for a log and its backup, as long as no turn is added to the log. */
-  readonly fingerprint: string;
-  /** Whether the last process has stopped cleanly. */
-  readonly isClean: boolean;
-  readonly turn: number;
-  /** When the log became a backup; undefined if it is none. */
-  readonly backupMs: number | undefined;
-}
-
-/** Loads no heap. Errors: those of reading a log. Damage is an error, because it may hide later turns. */
-function readLogEnd(path: string): LogEnd {
-  const disk = new NodeDisk();
-  const { directory, manifest } = requireDirectory(disk, path);
-  requireIntactLog(disk, directory, manifest, path);
-  const kernel = kernelWithoutApp(manifest);
-  const loader = new KernelLoader(kernel, { skipsHeap: true });
-  const log = new LogFollower(disk, directory, manifest.salt);
-  const snapshotHash = createHash("sha256");
-  for (const chunk of log.chunks()) {
-    loader.snapshotChunk(chunk);
-    snapshotHash.update(chunk);
-  }
-  let lastEntry: Uint8Array | undefined;
-  for (const { bytes } of log.entries()) {
-    loader.records(bytes);
-    lastEntry = bytes;
-  }
-  // Copies of a directory that have run separately differ in the times or the content of their last records.
-  const hash = lastEntry === undefined ? snapshotHash : createHash("sha256").update(lastEntry);
-  const { name, salt, restoredAs, backup } = manifest;
-  const { ended, beganAt } = kernel.view.ledger;
-  hash.update(JSON.stringify([name, salt, restoredAs, kernel.view.executed, beganAt, loader.nowMs]));
-  return { fingerprint: hash.digest("hex"), isClean: ended, turn: kernel.view.executed, backupMs: backup?.wallMs };
 }

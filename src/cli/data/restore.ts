@@ -2,7 +2,7 @@
  * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new
  * incarnation: its data get a new ID, by which peers notice the restore. The exception is a node that only moves, or gets
  * more parts (move.ts). Everything is read and checked before any data are written. An empty target is marked first
- * and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
+ * (early-mark.ts) and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
  */
 import { dirname, resolve } from "node:path";
 import { installRuntime } from "../../async/install.ts";
@@ -20,7 +20,7 @@ import { locationWords, logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { skipDamagedOption } from "./losses.ts";
-import { lockAll, contentsOf } from "./parts-files.ts";
+import { lockAll } from "./parts-files.ts";
 import { planCopies, shouldPauseEffects } from "./restore-plan.ts";
 import {
   formatOpenCalls,
@@ -29,14 +29,8 @@ import {
   type Restored,
   type RestoreSource,
 } from "./restore-report.ts";
-import { RestoreTarget, temporaryDirectory, assertWritable } from "./restore-target.ts";
-import { existsSync, rmdirSync } from "node:fs";
-import { isName } from "../../base/address.ts";
-import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
-import { unfinishedName } from "../../log/disk/manifest.ts";
-import { markFinished } from "../../log/reading/copy-directory.ts";
-import { withTarget } from "../command/target-directory.ts";
-import { readMarker } from "./move.ts";
+import { RestoreTarget, temporaryDirectory } from "./restore-target.ts";
+import { withEarlyMark } from "./early-mark.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -283,56 +277,4 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
-}
-
-/** The content of the marker. `markReplaced` changes it before any data are written. */
-const earlyText = "reading the source";
-
-/**
- * Marks an empty target as an unfinished copy before the source is read. Reading may take hours, and after a kill in that time a node
- * would start there without data. A target with data needs no such mark, because they stay whole until restore-target.ts replaces them.
- * If `restore` fails before it has written anything, the target is left as it was. Errors: those of `RestoreTarget`.
- */
-async function withEarlyMark<T>(input: CommandInput, restore: () => Promise<T>): Promise<T> {
-  const location = input.arguments["DIR"]!;
-  const { log } = input.values;
-  if (!(await (log === undefined ? isEmptyDirectory(resolve(location)) : isEmptyLog(log, location)))) return restore();
-  const created = log === undefined ? missingDirectories(resolve(location)) : [];
-  const change = (action: (disk: Disk, directory: string) => void): Promise<void> =>
-    withTarget(location, log, async ({ disk, directory }) => withLogErrors(() => action(disk, directory)), {
-      acceptsLoss: true,
-    });
-  await change((disk, directory) => {
-    disk.makeDirectory(directory);
-    writeWholeFile(disk, pathIn(directory, unfinishedName), [Buffer.from(earlyText)]);
-    disk.syncDirectoryNow(directory);
-  });
-  try {
-    return await restore();
-  } catch (error) {
-    try {
-      await change((disk, directory) => {
-        if (readMarker(directory) === earlyText) markFinished(disk, directory);
-      });
-      for (const directory of created) rmdirSync(directory);
-    } catch {
-      // The target stays an unfinished copy, which a start says. The first error is the one to report.
-    }
-    throw error;
-  }
-}
-
-function isEmptyDirectory(directory: string): boolean {
-  assertWritable(new NodeDisk(), directory);
-  return contentsOf(directory).length === 0;
-}
-
-async function isEmptyLog(log: string, name: string): Promise<boolean> {
-  const { filesInDatabase } = await import("../../node/discovery/parts-table.ts");
-  return isName(name) && (await filesInDatabase(log, name)).length === 0;
-}
-
-/** The innermost comes first. */
-function missingDirectories(path: string): string[] {
-  return existsSync(path) || path === dirname(path) ? [] : [path, ...missingDirectories(dirname(path))];
 }

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type * as DuckDb from "@duckdb/node-api";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { attempt, MaceKenError, messageOf } from "../../base/error.ts";
 import { jsonRowWriter } from "./cells.ts";
 import type { Column, SpooledTable } from "./table.ts";
 
@@ -90,11 +90,8 @@ export class MemoryDatabase {
     }
     const remove = (): void => {
       for (const signal of signals) process.off(signal, onSignal);
-      try {
-        rmSync(folder, { recursive: true, force: true });
-      } catch {
-        // Windows keeps the files that DuckDB still has open.
-      }
+      // Windows keeps the files that DuckDB still has open.
+      attempt(() => rmSync(folder, { recursive: true, force: true }));
     };
     const onSignal = (signal: NodeJS.Signals): void => {
       remove();

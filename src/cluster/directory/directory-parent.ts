@@ -15,8 +15,9 @@ import type { Launch, RunOptions } from "../parts/launch.ts";
 import type { PartProcesses } from "../parts/part-processes.ts";
 import type { SharedPorts } from "../parts/shared-ports.ts";
 import { mixedVersionsRemedy } from "../rules/mixed-versions.ts";
-import { DirectoryDeployment, type OldVersion, readNotedVersion, writeNotedVersion } from "./directory-deployment.ts";
+import { DirectoryDeployment, type OldVersion } from "./directory-deployment.ts";
 import { awaitNewParent, FormerParent } from "./two-parents.ts";
+import { readNotedVersion, writeNotedVersion } from "./version-file.ts";
 
 /**
  * How long a part waits for a leftover process of an earlier parent, and how long a new parent waits for the old one's

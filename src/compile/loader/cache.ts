@@ -22,6 +22,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { attempt } from "../../base/error.ts";
 import { checksum } from "../text/checksum.ts";
 
 export interface CacheEntry {
@@ -83,11 +84,7 @@ export class CompileCache {
 
   /** Returns the raw file, which the caller must validate. */
   readBytes(key: string): Buffer | undefined {
-    try {
-      return this.#directory === undefined ? undefined : readFileSync(join(this.#directory, key));
-    } catch {
-      return undefined;
-    }
+    return attempt(() => (this.#directory === undefined ? undefined : readFileSync(join(this.#directory, key))));
   }
 
   /** Calls `make` only if a file can be created. Returns false if nothing could be written. */
@@ -153,11 +150,8 @@ function makeDirectory(path: string, mode: number): void {
 }
 
 function remove(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch {
-    // The file is gone already, or the directory cannot be used.
-  }
+  // The file may be gone already, or the directory unusable.
+  attempt(() => unlinkSync(path));
 }
 
 function modified(path: string): number {
@@ -192,9 +186,5 @@ export function cacheDirectory(...starts: readonly string[]): string | undefined
 }
 
 function isDirectory(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return false;
-  }
+  return attempt(() => statSync(path).isDirectory()) ?? false;
 }

@@ -3,7 +3,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
-import { MaceKenError } from "../../base/error.ts";
+import { attempt, MaceKenError } from "../../base/error.ts";
 import { withoutStack } from "./compile-error.ts";
 
 /** The character that a decoder puts in place of bytes that are not valid UTF-8. */
@@ -24,10 +24,6 @@ export function notUtf8(filename: string, line?: number): MaceKenError {
  */
 export function isMisread(filename: string, text: string): boolean {
   if (!text.includes(replacement)) return false;
-  try {
-    return !isUtf8(readFileSync(filename));
-  } catch {
-    // A module that the bundler made itself: there is no file to read.
-    return false;
-  }
+  // A module that the bundler made itself has no file.
+  return attempt(() => !isUtf8(readFileSync(filename))) ?? false;
 }

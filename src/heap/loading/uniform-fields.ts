@@ -1,6 +1,7 @@
 /** Finds the new fields that every stored object gets alike: a primitive value, or an empty collection of its own. */
 import { isPersistent } from "../objects/mark.ts";
 import type { FieldSlot } from "./field-moves.ts";
+import { isImmutable } from "../../codec/primitive.ts";
 
 export type CollectionKind = "denseArray" | "map" | "set" | "object";
 
@@ -14,7 +15,7 @@ export function uniformValueOf(
   if (!isConstant && record.info?.uniform?.includes(name) !== true) return undefined;
   try {
     const value = make.call(undefined as never);
-    return isPrimitive(value) || (isEmpty(value) && value !== make.call(undefined as never)) ? { value } : undefined;
+    return isImmutable(value) || (isEmpty(value) && value !== make.call(undefined as never)) ? { value } : undefined;
   } catch {
     // The turn that runs the initialiser will hit the same error, and report it with the field's name.
     return undefined;
@@ -35,10 +36,6 @@ export function collectionKind(value: unknown): CollectionKind | undefined {
 
 export function emptyOf(kind: CollectionKind): object {
   return kind === "denseArray" ? [] : kind === "map" ? new Map() : kind === "set" ? new Set() : {};
-}
-
-function isPrimitive(value: unknown): boolean {
-  return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
 }
 
 function isEmpty(value: unknown): boolean {

@@ -6,7 +6,7 @@
  * The shared lock belongs to the file system (shared-lock-node.ts), so it also works between containers. The other
  * belongs to the machine (machine-lock-node.ts). Neither works between machines, as on a network file system.
  */
-import { MaceKenError } from "../../base/error.ts";
+import { attempt, MaceKenError } from "../../base/error.ts";
 import type { LockOwner } from "./data-directory.ts";
 import { remedyFor } from "./log-error.ts";
 import { hasMachineLockOwner, takeMachineLock } from "./machine-lock-node.ts";
@@ -77,11 +77,7 @@ export function nameOfOwner({ pid, where }: LockOwner, unknown = "a process"): s
 
 /** The process that uses the directory, as its files say. Only valid if some process is known to use it. */
 export function ownerByFiles(directory: string): LockOwner {
-  try {
-    return namedOwner(directory) ?? { pid: announcedBy(directory) };
-  } catch {
-    return { pid: null };
-  }
+  return attempt(() => namedOwner(directory) ?? { pid: announcedBy(directory) }) ?? { pid: null };
 }
 
 /** Errors: MK_DIRECTORY_LOCKED. */

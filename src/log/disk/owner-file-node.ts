@@ -1,16 +1,14 @@
 /** The files in which the process that uses a data directory notes its ID and its control socket. They lock nothing. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { attempt } from "../../base/error.ts";
 import { retryWhileHeld, textIfReadable } from "../../system/files.ts";
 import { processExists, writerMayBeAlive } from "../../system/processes.ts";
 import { controlFileName, ownerName } from "./data-directory.ts";
 
 export function writeAnnouncement(directory: string): void {
-  try {
-    retryWhileHeld(() => writeFileSync(join(directory, ownerName), `${process.pid}\n`, { mode: 0o600 }));
-  } catch {
-    // The node can run without the file.
-  }
+  // The node can run without the file.
+  attempt(() => retryWhileHeld(() => writeFileSync(join(directory, ownerName), `${process.pid}\n`, { mode: 0o600 })));
 }
 
 /** Replaces the ID of an owner that has died, because another process may have that ID by now. */
@@ -41,9 +39,7 @@ export function announcerMayBeAlive(directory: string): boolean {
 
 /** The address of the control socket that the last node on the directory has noted. */
 export function notedControlPath(directory: string): string | undefined {
-  try {
-    return retryWhileHeld(() => readFileSync(join(directory, controlFileName), "utf8")).trim() || undefined;
-  } catch {
-    return undefined;
-  }
+  return attempt(
+    () => retryWhileHeld(() => readFileSync(join(directory, controlFileName), "utf8")).trim() || undefined,
+  );
 }

@@ -12,6 +12,7 @@ import { performance } from "node:perf_hooks";
 import { readdirSync, renameSync, unlinkSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
+import { attempt } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { hasSocketFiles, refusalIsProof, withShortPath } from "../../system/local-sockets.ts";
 import { processSpace, writerMayBeAlive } from "../../system/processes.ts";
@@ -129,11 +130,8 @@ function withdraw({ name, server }: Published, directory: string): void {
 
 /** If this fails, the file stays like that of a dead process, which locks nothing. */
 function remove(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch {
-    // Another process has removed it already, or the directory cannot be written any more.
-  }
+  // Another process may have removed it already, or the directory may have become read-only.
+  attempt(() => unlinkSync(path));
 }
 
 /**

@@ -5,6 +5,7 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { attempt } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { ignoreInGit } from "../../system/files.ts";
 import { processExists, processSpace } from "../../system/processes.ts";
@@ -15,11 +16,8 @@ export function makeTemporaryDirectory(parent: string, label: string): string {
   const machine = hash53(Buffer.from(`${hostname()} ${processSpace()}`)).toString(36);
   const directory = mkdtempSync(join(parent, `maceken-${label}-${machine}-${process.pid}-`));
   ignoreInGit(directory);
-  try {
-    removeAbandoned(parent, new RegExp(`^maceken-.+-${machine}-(\\d+)-\\w{6}$`));
-  } catch {
-    // The parent may not be readable, or a copy may be another user's.
-  }
+  // The parent may not be readable, or a copy may be another user's.
+  attempt(() => removeAbandoned(parent, new RegExp(`^maceken-.+-${machine}-(\\d+)-\\w{6}$`)));
   return directory;
 }
 

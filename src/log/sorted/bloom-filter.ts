@@ -2,6 +2,7 @@
  * A Bloom filter over the hashes of keys, with double hashing. About 3 in 1,000 absent keys pass it, so a lookup of a new key
  * in 25 files seldom reads a block.
  */
+import { mix } from "../../base/hash.ts";
 
 const bitsPerKey = 12;
 const probes = 8;
@@ -31,11 +32,4 @@ export function mayContain(filter: Uint8Array, hash: number): boolean {
     probe = (probe + step) | 0;
   }
   return true;
-}
-
-/** The finalizer of MurmurHash3. */
-function mix(hash: number): number {
-  const first = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
-  return second ^ (second >>> 16);
 }

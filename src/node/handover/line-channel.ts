@@ -3,6 +3,7 @@
  * Calls and answers may be many and large, so they wait in a backlog, which the other messages pass.
  */
 import type { Socket } from "node:net";
+import { attempt } from "../../base/error.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
 import { waitUntil } from "../process/node-time.ts";
 
@@ -42,11 +43,7 @@ export class LineChannel<Sent extends object, Received extends object> {
 
   /** Returns undefined if the line is damaged. Both processes then act as if the other one had gone. */
   #parse(line: string): Received | undefined {
-    try {
-      return JSON.parse(line) as Received;
-    } catch {
-      return undefined;
-    }
+    return attempt(() => JSON.parse(line) as Received);
   }
 
   /** Resolves when something has arrived or the channel has closed, at the latest after `timeoutMs`. */

@@ -5,6 +5,7 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { type AnswerOf, hashOf, type LiveAnswer, liveAnswer } from "./live-answer.ts";
 import { LinkedMap } from "../../base/collections/linked-map.ts";
+import { isPlainObject } from "../../codec/primitive.ts";
 
 /** A shorter field is serialised sooner than it is compared. */
 const minFieldLength = 1_024;
@@ -48,7 +49,7 @@ export class FieldCache {
 
   /** Undefined unless the value is a plain object that JSON can hold. */
   #fieldsOf(object: unknown, known: ReadonlyMap<string, Field> | undefined): Map<string, Field> | undefined {
-    if (!isPlain(object) || Object.keys(object).length > maxFields) return undefined;
+    if (!isPlainObject(object) || Object.keys(object).length > maxFields) return undefined;
     const fields = new Map<string, Field>();
     for (const [name, value] of Object.entries(object)) {
       const earlier = known?.get(name);
@@ -93,17 +94,13 @@ function lengthOf(fields: ReadonlyMap<string, Field>): number {
   return length;
 }
 
-function isPlain(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
-}
-
 /** True only if both give the same JSON. `known` has been serialised, so it has no cycle, and its depth is limited. */
 function isSame(known: unknown, value: unknown): boolean {
   if (typeof known !== "object" || known === null) return Object.is(known, value);
   if (known instanceof Date) return value instanceof Date && known.getTime() === value.getTime();
   if (Array.isArray(known))
     return Array.isArray(value) && known.length === value.length && haveSameFields(known, value);
-  return isPlain(known) && isPlain(value) && haveSameFields(known, value);
+  return isPlainObject(known) && isPlainObject(value) && haveSameFields(known, value);
 }
 
 function haveSameFields(known: object, value: object): boolean {

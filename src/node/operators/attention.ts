@@ -5,7 +5,7 @@
  */
 import { statfsSync } from "node:fs";
 import { type DurablePromise, pending } from "../../async/durable-promise.ts";
-import { firstLine, MaceKenError, unlessThrown } from "../../base/error.ts";
+import { attempt, firstLine, MaceKenError, unlessThrown } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -146,7 +146,7 @@ async function deadLetters(kernel: KernelView): Promise<Attention[]> {
 
 function freeBytesOf(directory: string): number {
   // Not every file system reports its free space.
-  const space = unlessThrown(Error, () => statfsSync(directory));
+  const space = attempt(() => statfsSync(directory));
   return space === undefined ? Infinity : space.bavail * space.bsize;
 }
 

@@ -11,7 +11,7 @@ import { chmodSync, lstatSync, realpathSync, rmSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve as absolute } from "node:path";
-import { MaceKenError, unlessThrown } from "../../base/error.ts";
+import { attempt, MaceKenError, unlessThrown } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
 import { contentHash } from "../../base/hash.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
@@ -78,11 +78,8 @@ export async function startControlSocket(
   }
   return {
     async close() {
-      try {
-        rmSync(note, { force: true });
-      } catch {
-        // The file then names a socket where nobody answers, as after a crash.
-      }
+      // If it stays, the file names a socket where nobody answers, as after a crash.
+      attempt(() => rmSync(note, { force: true }));
       // The callback of `close` is not awaited, because it would wait for connections that a `Conversation` has taken over.
       server.close();
       for (const socket of sockets) socket.destroy();

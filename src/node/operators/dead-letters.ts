@@ -4,7 +4,7 @@
  * kernel decides what a letter contains and whether it can run again.
  */
 import { performance } from "node:perf_hooks";
-import { callsIn, callsOf, firstLine, MaceKenError, unlessThrown } from "../../base/error.ts";
+import { attempt, callsIn, callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import { isPathName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
@@ -318,7 +318,7 @@ function inputView({ promise, ...input }: { readonly kind: string; readonly prom
 
 /** The fields of the decoded message, or its bytes if it cannot be read. */
 function fieldsOfPayload(payload: Uint8Array): Readonly<Record<string, unknown> & { args?: readonly unknown[] }> {
-  const message = unlessThrown(Error, () => readPayload(payload));
+  const message = attempt(() => readPayload(payload));
   switch (message?.kind) {
     case undefined:
       return { payload };

@@ -4,7 +4,7 @@
  */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { MaceKenError, unlessThrown } from "../../base/error.ts";
+import { attempt, MaceKenError } from "../../base/error.ts";
 import { manifestName } from "../../log/disk/manifest.ts";
 
 /** Returns the owner's user ID if this process can neither be nor become that user; undefined if it can. */
@@ -43,7 +43,7 @@ export function writeAsOwner(directory: string): AsOwner {
   process.seteuid!(uid);
   return {
     // `existsSync` would test with the real user ID, and not with the effective one.
-    directory: unlessThrown(Error, () => statSync(directory)) ? directory : ".",
+    directory: attempt(() => statSync(directory)) ? directory : ".",
     end() {
       process.seteuid!(user);
       process.setegid!(group!);

@@ -33,7 +33,7 @@ import type { KeyContent } from "../../keys/view/key-view.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
 import { effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
-import { unlessThrown } from "../../base/error.ts";
+import { attempt } from "../../base/error.ts";
 
 /** Something that waits. It may have ended when its values have been looked at: then there is no hit. */
 interface Candidate {
@@ -279,5 +279,5 @@ function valuesOfInput(input: unknown): unknown[] {
 }
 
 export function valuesOfPayload(payload: Uint8Array): unknown[] {
-  return unlessThrown(Error, () => valuesOfInput(readPayload(payload))) ?? [];
+  return attempt(() => valuesOfInput(readPayload(payload))) ?? [];
 }

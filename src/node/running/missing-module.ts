@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { attempt } from "../../base/error.ts";
 import { type CompilerOptions, optionsOf } from "../../compile/text/tsconfig.ts";
 import { textIfReadable } from "../../system/files.ts";
 
@@ -47,7 +48,7 @@ export function missingModule(error: {
 function configsAbove(path: string): CompilerOptions[] {
   const folder = dirname(path);
   if (folder === path || basename(folder) === "node_modules") return [];
-  const names = filesIn(folder).filter((name) => /^[tj]sconfig\b.*\.json$/.test(name));
+  const names = (attempt(() => readdirSync(folder)) ?? []).filter((name) => /^[tj]sconfig\b.*\.json$/.test(name));
   return [...names.flatMap((name) => optionsOf(join(folder, name)) ?? []), ...configsAbove(folder)];
 }
 
@@ -63,14 +64,6 @@ function isAlias(name: string, { baseUrl, baseUrlFolder = "", paths, pathsFolder
       return [targets].flat().some((to) => exists(resolve(base ?? pathsFolder, `${to}`.replace("*", name))));
     return `${start}/`.startsWith(`${name}/`) || (end !== undefined && name.startsWith(start));
   });
-}
-
-function filesIn(folder: string): string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
 }
 
 function missingFile(wanted: string, from: string): MissingModule {

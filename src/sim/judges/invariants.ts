@@ -15,16 +15,14 @@ import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Timeline } from "../time/timeline.ts";
 import type { FailedCalls } from "./failed-calls.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
-import type { NodeState, LocalMessage, TimerState } from "../../turn/state/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { formatOutcome, formatReceived, formatInvocation, formatTarget } from "../world/format-values.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import { noHandlerThrows } from "../world/world-definition.ts";
 import { listedHandler } from "../world/handlers.ts";
-import { topOfName, upkeepService } from "../../base/service-key.ts";
-import { keptFor } from "../../turn/work/set-aside.ts";
-import { nameOfService } from "../../turn/state/service-table.ts";
+import { OrderWatch } from "./order-watch.ts";
 
 /** Coverage of the runs, from which the verdict names the properties and handlers that were never reached. */
 export interface Seen {
@@ -255,92 +253,4 @@ function formatOutputs({ messages, answers, effectKeys }: TurnOutputs): string {
   for (const { outcome } of answers) parts.push(`answers ${formatOutcome(outcome)}`);
   if (effectKeys.length > 0) parts.push(`${effectKeys.length} effects`);
   return parts.length === 0 ? "" : ` -> ${parts.join(", ")}`;
-}
-
-/** Each input is compared with this many of the oldest entries of its table, so that a flood costs no quadratic time. */
-const maxCompared = 100;
-
-/**
- * Checks the order within one process: one owner's timers fire by their due time, one owner's messages keep their
- * order, and so do the messages to one service. An input that fails or has to wait may be overtaken. From the first
- * such input on, the process is held only to the order of one owner's messages to one service.
- */
-class OrderWatch {
-  readonly #view: Kernel["view"];
-  #mayBeOvertaken = false;
-
-  constructor({ view }: Kernel) {
-    this.#view = view;
-  }
-
-  failed(): void {
-    this.#mayBeOvertaken = true;
-  }
-
-  /** Call it before the turn. Describes what the input overtakes although it must not. */
-  violationBy(input: TurnInput): string | undefined {
-    if (input.kind !== "local" && input.kind !== "timer") return undefined;
-    const { state, backlog } = this.#view;
-    if (!this.#mayBeOvertaken) this.#mayBeOvertaken = [...backlog.conditions()].length > 0;
-    const id = input.kind === "local" ? this.#earlierMessage(input.id) : this.#earlierTimer(input.id);
-    if (id === undefined) return undefined;
-    const nameOf = (each: TurnInput): string => formatTarget(handlerOf(each, state));
-    return `${nameOf(input)} runs before ${nameOf({ ...input, id })}`;
-  }
-
-  #earlierMessage(id: number): number | undefined {
-    const { local } = this.#view.state;
-    const message = local.get(id)!;
-    return findAmongOldest(local, (other, otherId) => otherId < id && this.#keepsOrder(other, message));
-  }
-
-  #keepsOrder(earlier: LocalMessage, later: LocalMessage): boolean {
-    if (keptFor(earlier) !== undefined || keptFor(later) !== undefined) return false;
-    const hasSameSender = earlier.by === undefined || earlier.by === later.by;
-    // The rebuild of lists passes a message that waits for its receiver's backlog.
-    if (this.#view.backlog.hasHeavyOwners && isRebuild(later)) return false;
-    const service = serviceOf(earlier);
-    const hasSameService = service !== undefined && service === serviceOf(later);
-    if (this.#mayBeOvertaken) return hasSameSender && hasSameService && service !== upkeepService;
-    return hasSameSender || hasSameService;
-  }
-
-  #earlierTimer(id: number): number | undefined {
-    if (this.#mayBeOvertaken) return undefined;
-    const { state } = this.#view;
-    const timer = state.timers.get(id)!;
-    const isEarlier = (other: TimerState): boolean =>
-      Number.isInteger(timer.dueAt) && other.dueAt === timer.dueAt
-        ? other.id < id
-        : other.dueAt < Math.floor(timer.dueAt);
-    const owner = ownerOf(state, timer);
-    if (owner === undefined) return undefined;
-    return findAmongOldest(state.timers, (other) => isEarlier(other) && ownerOf(state, other) === owner);
-  }
-}
-
-function isRebuild(message: LocalMessage): boolean {
-  return (
-    "request" in message &&
-    message.request.service === upkeepService &&
-    ["rebuild", "compare"].includes(message.request.method)
-  );
-}
-
-function findAmongOldest<T>(
-  table: ReadonlyMap<number, T>,
-  isIt: (entry: T, id: number) => boolean,
-): number | undefined {
-  const oldest = table.entries().take(maxCompared);
-  return oldest.find(([id, entry]) => isIt(entry, id))?.[0];
-}
-
-function serviceOf(message: LocalMessage): string | undefined {
-  return "request" in message ? message.request.service : undefined;
-}
-
-/** Undefined for the timer of a `sleep`, because who waits for that may change. */
-function ownerOf(state: NodeState, { service }: TimerState): string | undefined {
-  const name = nameOfService(state, service);
-  return name && topOfName(name);
 }

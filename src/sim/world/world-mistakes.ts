@@ -5,7 +5,7 @@
  */
 import type { Address } from "../../base/address.ts";
 import { AssertionFailure } from "../../base/assert.ts";
-import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { attempt, MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import type { SequentialModel } from "./linearizability.ts";
 import type { AnyProperty, WorldView } from "./world-definition.ts";
 
@@ -92,11 +92,8 @@ function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason |
       return view.isQuiet;
     },
   };
-  try {
-    read(watched);
-  } catch {
-    // The function throws again, as expected.
-  }
+  // The function is expected to throw again.
+  attempt(() => read(watched));
   return absent;
 }
 

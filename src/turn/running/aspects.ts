@@ -12,6 +12,7 @@ import type { TurnPorts } from "../contract/turn-ports.ts";
 import { withoutDirectCalls } from "./call-handler.ts";
 import { withoutWrites } from "./dispatch.ts";
 import type { WatchedValue } from "../current/entered-keys.ts";
+import { isPlainObject } from "../../codec/primitive.ts";
 
 const maxRounds = 100;
 const selector = "an aspect's selector";
@@ -100,18 +101,14 @@ function compareEntries(watched: WatchedValue, value: unknown, isUnchanged: bool
 /** The entries of a collection, and of the collections in an array, because a selector returns several values as one. */
 function entriesOf(value: unknown): unknown[] {
   if (!Array.isArray(value)) return ownEntriesOf(value);
-  return value.flatMap((item) => [item, ...(isRecord(item) ? [] : ownEntriesOf(item))]);
+  return value.flatMap((item) => [item, ...(isPlainObject(item) ? [] : ownEntriesOf(item))]);
 }
 
 /** Of a plain object, only the keys count: a program may well watch which object a field refers to. */
 function ownEntriesOf(value: unknown): unknown[] {
   if (value instanceof Map) return [...value].flat();
   if (value instanceof Set || Array.isArray(value)) return [...value];
-  return isRecord(value) ? Object.keys(value) : [];
-}
-
-function isRecord(value: unknown): value is object {
-  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+  return isPlainObject(value) ? Object.keys(value) : [];
 }
 
 /** A selector returns several values as an array, a new one each time. So arrays are compared by their elements. */

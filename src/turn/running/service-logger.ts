@@ -2,7 +2,7 @@
  * `this.turn.log`: writes notes (log messages), which appear when the turn is over, also if it has failed. It can be
  * kept and stored like `this.turn`.
  */
-import { nameAndMessageOf } from "../../base/error.ts";
+import { attempt, nameAndMessageOf } from "../../base/error.ts";
 import { formatGiven } from "../../base/visible-text.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -68,9 +68,5 @@ function messageText(message: unknown): string {
 
 /** Copies the fields, because the note is written after the turn, when the program may have changed them. */
 function copyOfFields(fields: object): object {
-  try {
-    return ownCopy(fields, maxNotedValues);
-  } catch {
-    return fields;
-  }
+  return attempt(() => ownCopy(fields, maxNotedValues)) ?? fields;
 }
