@@ -41,13 +41,10 @@ import { findCut } from "./parts-cut.ts";
 import { temporaryDirectory, temporaryDirectoryIn } from "./restore-target.ts";
 import { describeStranded, type StrandedTurns } from "./restore-report.ts";
 import { throwInPart } from "../command/each-part.ts";
+import type { PeerReport } from "../../observe/state/peers.ts";
 
 /** The sequence numbers of the channel between the node and a peer. */
-export interface PeerMarks {
-  readonly incarnation: string;
-  readonly sent: number;
-  readonly received: number;
-}
+export type PeerMarks = Pick<PeerReport, "incarnation" | "sent" | "received">;
 
 export interface ArchivedMoment {
   readonly directory: string;

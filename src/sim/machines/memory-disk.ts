@@ -18,8 +18,8 @@ import {
   type DiskOperation,
   type ReadCallback,
 } from "../../log/disk/disk.ts";
-import { FileImage } from "./file-image.ts";
 import {
+  FileImage,
   emptyInode,
   isData,
   applyOperation,
