@@ -127,9 +127,12 @@ export const tiers = [
     long: [
       "",
       "compatibility/sources/",
+      "compatibility/cancelled-joins.",
       "compatibility/cancelled-timers.",
       "compatibility/erased-names.",
+      "compatibility/hand-overs.",
       "compatibility/parts.",
+      "compatibility/program-0.2.0.",
       "compatibility/program-0.3.0.",
       "compatibility/program-0.4.0.",
       "compatibility/program-0.5.0.",
