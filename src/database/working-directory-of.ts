@@ -57,9 +57,9 @@ function inTemporaryDirectory(pid: number, logId: string): string[] {
 /** Translates a path of another process. The path stays as it is if it means the same in both processes. */
 function fromHere(pid: number, path: string): string[] {
   const there = `/proc/${pid}/root${path}`;
-  const [here] = orNone(() => [statSync(path, { bigint: true })]);
-  const found = orNone(() => [statSync(there, { bigint: true })]);
-  return found.map(({ dev, ino }) => (here?.dev === dev && here.ino === ino ? path : there));
+  const [here, found] = [path, there].map((each) => attempt(() => statSync(each, { bigint: true })));
+  if (found === undefined) return [];
+  return [here?.dev === found.dev && here.ino === found.ino ? path : there];
 }
 
 /** Errors are ignored, because a process may end, close its files, or belong to another user. */

@@ -27,7 +27,8 @@ export class LineChannel<Sent extends object, Received extends object> {
       const pieces = text.split("\n");
       const rest = pieces.pop()!;
       for (const piece of pieces) {
-        const message = this.#parse(begun + piece);
+        // After a damaged line, both processes act as if the other one had gone.
+        const message = attempt(() => JSON.parse(begun + piece) as Received);
         begun = "";
         if (message === undefined) return this.close();
         onMessage(message);
@@ -39,11 +40,6 @@ export class LineChannel<Sent extends object, Received extends object> {
       this.#backlog.clear();
       this.#wake();
     });
-  }
-
-  /** Returns undefined if the line is damaged. Both processes then act as if the other one had gone. */
-  #parse(line: string): Received | undefined {
-    return attempt(() => JSON.parse(line) as Received);
   }
 
   /** Resolves when something has arrived or the channel has closed, at the latest after `timeoutMs`. */

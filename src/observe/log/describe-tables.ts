@@ -91,6 +91,7 @@ export class SystemDescriber {
   readonly #paths: PatchDescriber["paths"];
   readonly #state: NodeState;
   readonly #turn: TurnFacts;
+  #bookkeeping: ReadonlySet<unknown> | undefined;
   /** These objects only index calls and dead letters, which are described themselves. */
   #peerCalls: ReadonlySet<unknown> | undefined;
 
@@ -130,7 +131,8 @@ export class SystemDescriber {
     this.#peerCalls ??= new Set(objectsOfPeerCalls(state));
     if (this.#peerCalls.has(object)) return true;
     if (object === state.sorted?.buffer?.entries) return this.#buffered(entries);
-    if (bookkeepingOf(state).includes(object)) return true;
+    this.#bookkeeping ??= new Set(bookkeepingOf(state));
+    if (this.#bookkeeping.has(object)) return true;
     if (this.#woken.size > 0 && object === state.keys) return true;
     if (this.#keyTables(object, entries, before)) return true;
     const report = entries === undefined ? undefined : this.#tables.get(object);
