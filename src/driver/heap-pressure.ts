@@ -92,14 +92,19 @@ export class HeapPressure {
     return usedBytes;
   }
 
-  /** Collects all garbage, and sets the level. A level ends a little below its limit, so that it does not flap. */
+  /**
+   * Collects all garbage, and sets the level. A level ends a little below its limit, so that it does not flap. But requests
+   * wait for that only while memory is being freed: in a small heap, the program alone may need so much.
+   */
   measure(work: WorkHistory): void {
+    const earlierBytes = this.liveBytes;
     this.#engine.collectAll();
     this.liveBytes = this.#withGaps(this.#engine.usedBytes(), work);
     const criticalBytes = this.#limitOf("critical", work);
     const fullBytes = this.#limitOf("full", work);
     const staysCritical = this.level === "critical" && this.liveBytes >= criticalBytes - 0.1 * this.#marginBytes;
-    const staysFull = this.level !== "none" && this.liveBytes >= 0.9 * fullBytes;
+    const isShrinking = this.liveBytes < 0.99 * earlierBytes;
+    const staysFull = this.level !== "none" && this.liveBytes >= 0.9 * fullBytes && isShrinking;
     if (this.liveBytes >= criticalBytes || staysCritical) this.level = "critical";
     else if (this.liveBytes >= fullBytes || staysFull) this.level = "full";
     else this.level = "none";

@@ -146,6 +146,20 @@ test("a growing state has requests refused first, and then all work paused, well
   assert.match(node.notes.at(-1)!, /enough memory again/);
 });
 
+test("requests are accepted again just below the limit, once no more memory is being freed", () => {
+  const node = new Guarded({ isDurable: false });
+  node.turns(1, 1, () => node.state === "runs");
+  node.pass(60_000);
+  assert.equal(node.state, "refuses");
+  for (const live of [95, 93, 90]) {
+    node.live = live;
+    node.pass(5_000);
+    assert.equal(node.state, "refuses");
+  }
+  node.pass(5_000);
+  assert.equal(node.state, "runs");
+});
+
 test("a pause ends soon after memory is free, even if slow collections were rare before it", () => {
   const node = new Guarded({ isDurable: false });
   node.collectionMs = 1_000;
