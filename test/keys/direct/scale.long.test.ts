@@ -68,8 +68,8 @@ class Org extends Service {
         if (!(error instanceof Rejection)) throw error;
         failures++;
       }
-      // Rolling back a call back costs as much as the objects that its caller has made (docs/internals/heap.md).
-      if (step !== "call back" || !fails) this.done.push({ id });
+      // Rolling back these costs as much as the objects that their caller has made (docs/internals/heap.md).
+      if (!fails || (step !== "call back" && step !== "make")) this.done.push({ id });
     }
     return failures;
   }
