@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { chmodSync, existsSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { delimiter, join } from "node:path";
+import { pipeline } from "node:stream";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import pg from "pg";
@@ -31,6 +32,7 @@ const pgbouncer = ["/usr/sbin", ...(process.env["PATH"] ?? "").split(delimiter)]
   .find((path) => existsSync(path));
 const isHere = (pgbouncer !== undefined && findPostgres() !== undefined) || process.env["CI"] !== undefined;
 const refusal = /is a pooler that shares connections/;
+const ofBeats = "FROM pg_stat_activity WHERE application_name = 'maceken beat' AND query LIKE 'UPDATE%'";
 
 /** The settings that statements have changed for the session. The pooler itself sets the name, and each transaction its isolation. */
 const changedSettings = `SELECT name FROM pg_settings WHERE source = 'session'
@@ -153,6 +155,24 @@ describe("PgBouncer under load", { skip: !isHere && "PostgreSQL or PgBouncer is 
     await node.kill("SIGKILL");
   });
 
+  test("a node checks the pooler again if only its heartbeats have lost their connection", async (t) => {
+    const bySession = await startPooler(t, ["pool_mode = session"], 0);
+    const sharing = await startPooler(t, inTurn, 0);
+    let target = bySession;
+    const balancer = createServer((near) => {
+      const far = connect({ port: Number(new URL(target.log).port), host: "127.0.0.1" });
+      pipeline(near, far, near, () => {});
+    });
+    await once(balancer.listen(0, "127.0.0.1").unref(), "listening");
+    const node = run("balanced", target.log.replace(/:\d+\//, `:${(balancer.address() as AddressInfo).port}/`));
+    await node.url();
+    await until("the heartbeats have a session", async () => (await server.run(`SELECT ${ofBeats}`)).length > 0);
+    target = sharing;
+    await server.run(`SELECT pg_terminate_backend(pid) ${ofBeats}`);
+    await node.until(refusal, "stderr");
+    await node.kill("SIGKILL");
+  });
+
   test("a node that is 100 ms from a pooler keeps its lease while it checks the pooler again", async (t) => {
     const { log } = await startPooler(t, ["pool_mode = session", "default_pool_size = 50"], 0);
     let oneWayMs = 0;
@@ -173,7 +193,6 @@ describe("PgBouncer under load", { skip: !isHere && "PostgreSQL or PgBouncer is 
     const standby = run("distant", `${server.url}?copies=1`);
     await standby.until(/this process is a standby/, "stderr");
     oneWayMs = 50;
-    const ofBeats = "FROM pg_stat_activity WHERE application_name = 'maceken beat' AND query LIKE 'UPDATE%'";
     for (const ended of [ofBeats, "FROM pg_stat_activity WHERE application_name LIKE 'maceken%'"]) {
       const pids = await server.run(`SELECT pid, pg_terminate_backend(pid) ${ended}`);
       assert.ok(pids.length > 0);

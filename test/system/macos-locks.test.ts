@@ -3,7 +3,7 @@
  * mostly without `flock`, because the other locks must also keep out the versions that do not take it.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -107,4 +107,17 @@ describe("on macOS", { skip }, () => {
     await tool.kill();
     assert.equal((await start(directory, temporary(), { flock: "1" })).said, "held");
   });
+});
+
+test("a parent that exits leaves no socket in the temporary directory", { skip }, () => {
+  const parent = `
+const { listenAsParent } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/disk/parent-file-node.js"))});
+await listenAsParent();
+process.stdout.write(process.getBuiltinModule("node:fs").readdirSync(process.env.TMPDIR).join());
+process.exit(0);`;
+  const imitation = fileURLToPath(new URL("macos.cjs", import.meta.url));
+  const env = { ...process.env, TMPDIR: temporary() };
+  const args = ["--require", imitation, "--input-type=module", "--eval", parent];
+  assert.match(execFileSync(process.execPath, args, { env, encoding: "utf8" }), /^maceken-parent-[\w-]+$/);
+  assert.deepEqual(readdirSync(env.TMPDIR), []);
 });
