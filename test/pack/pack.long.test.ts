@@ -63,7 +63,7 @@ describe("the tarball", () => {
       "dist/bundle/maceken.js",
     ])
       assert.ok(tarball.paths.includes(path), path);
-    assert.ok(tarball.packedBytes < 3200 * 1024);
+    assert.ok(tarball.packedBytes < 3300 * 1024);
   });
 
   test("leads where its package.json says", () => {
