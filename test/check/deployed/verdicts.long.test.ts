@@ -32,6 +32,18 @@ test("comments, layout and types need no search, also in an app that imports fs"
   assert.deepEqual((await judged(withData)).deployment!.nodes, ["shop"]);
 });
 
+test("a commit passes although the work under way at its deployment can end in 5,040 orders", async () => {
+  const charging = (cents: number): string =>
+    withEffect(
+      "item: number",
+      `price = 0; refund = 0; paid: number[] = [];
+      place() { this.price = ${cents}; for (let item = 0; item < 7; item++) void this.pay(item); }
+      async pay(item: number) { await this.turn.outside("pay", item); this.paid.push(item); }
+      cancel() { this.refund = ${cents}; }`,
+    );
+  assertPasses(await judged(edit(charging(1), charging(2))));
+});
+
 describe("`mayDiffer`", () => {
   const counting = (step: number, options = ""): string =>
     withEffect(
