@@ -85,7 +85,9 @@ export class Scrubber {
   async #check(id: SortedFileId): Promise<MaceKenError | "unknown" | undefined> {
     let position = 0;
     try {
-      await using file = await open(join(this.#node.directory, sortedName(id.number)), "r");
+      const file = await open(join(this.#node.directory, sortedName(id.number)), "r");
+      // Under Yarn's Plug'n'Play, a file handle is not disposable.
+      await using _ = { [Symbol.asyncDispose]: () => file.close() };
       const steps = sortedCheckSteps(this.#disk, id, (await file.stat()).size, windowsOf(windowBytes));
       for (let step = steps.next(); ;) {
         if (step.done === true) return step.value.damage[0]?.error;
