@@ -12,8 +12,8 @@ import type { Overlay } from "../overlay/overlay.ts";
 import {
   Copy,
   isFurther,
+  middleOfRange,
   Partition,
-  placesOf,
   type Contents,
   type End,
   type Epoch,
@@ -70,7 +70,7 @@ export abstract class Copies extends Service implements CopyApi {
   // ---- where things are
 
   protected placeOf(index: number): Key {
-    return placesOf(this.options.partitions)[index]!;
+    return middleOfRange(index, this.options.partitions);
   }
 
   protected indexOf(name: string): number {

@@ -50,23 +50,15 @@ export interface Asked {
   readonly passed: number;
 }
 
-const placesCache = new Map<number, readonly Key[]>();
-
 /**
- * Returns the key in the middle of each of `count` ranges of the ring. The node that is responsible for the middle is
+ * Returns the key in the middle of one of `count` ranges of the ring. The node that is responsible for the middle is
  * responsible for the whole range.
  */
-export function placesOf(count: number): readonly Key[] {
-  const known = placesCache.get(count);
-  if (known !== undefined) return known;
-  const made = Array.from({ length: count }, (_, index) =>
-    Math.floor(((index + 0.5) / count) * 2 ** 32)
-      .toString(16)
-      .padStart(8, "0")
-      .padEnd(32, "0"),
-  );
-  placesCache.set(count, made);
-  return made;
+export function middleOfRange(index: number, count: number): Key {
+  return Math.floor(((index + 0.5) / count) * 2 ** 32)
+    .toString(16)
+    .padStart(8, "0")
+    .padEnd(32, "0");
 }
 
 /** Messages between the nodes that own, copy or search for a partition. A partition is identified by its number. */
