@@ -24,6 +24,8 @@ import { churn } from "../keys/sleep/churn.ts";
 import type { Hunted } from "./hunted.ts";
 import { simulateOwners, simulateParts, simulateReplicated, simulateShops, simulateSleep } from "./whole-nodes.ts";
 
+// The scenarios steer their turns through variables of their modules, and a copy starts without scripts/register.mjs.
+Reflect.set(globalThis, Symbol.for("maceken.testModules"), "maceken/test/");
 Error.stackTraceLimit = 4;
 const [detector, budgetMs, budgetPoints, seed] = [
   process.argv[2],
