@@ -13,6 +13,26 @@ for (const [title, program] of Object.entries(found))
     assert.deepEqual(violations, [], `npm run campaign -- programs --program '${formatProgram(program)}'`);
   });
 
+test("a message runs at once although the waking of its key fills the write buffer", async () => {
+  const { violations, flushes } = await runProgram({
+    seed: 1052,
+    parts: 1,
+    sleep: "idle",
+    holds: false,
+    nightMs: 15_000,
+    limits: { awakeBytes: 5_000, pinnedBytes: 8_000 },
+    born: [],
+    history: [
+      { op: "upgrade", isClean: false },
+      { op: "backlog", of: "messages", isShort: false },
+    ],
+    effects: {},
+    recordsKeys: true,
+  });
+  assert.deepEqual(violations, []);
+  assert.ok(flushes < 100, `a key that wakes and falls asleep in turn causes over 1,000 flushes: ${flushes}`);
+});
+
 test("a program takes the same course each time", async () => {
   const [first, second] = [await runProgram(drawProgram(1)), await runProgram(drawProgram(1))];
   assert.ok(first.ledger.entries.length > 50);
