@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { closeSync, openSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, join, sep } from "node:path";
 import { test } from "node:test";
 import { until } from "../../lib/until.ts";
 import {
@@ -51,10 +51,13 @@ async function amongHeldFiles(folder: string, args: readonly string[], last?: Re
   const program = traced(args);
   try {
     await until("the end of the program's work", () => {
-      for (const path of pathsIn("refused")) {
-        if (held.has(path)) closeSync(held.get(path)!);
-        held.delete(path);
-      }
+      // The removal of a folder does not say which of its files is held.
+      const refused = pathsIn("refused");
+      for (const [path, fd] of held)
+        if (refused.some((each) => path === each || path.startsWith(each + sep))) {
+          closeSync(fd);
+          held.delete(path);
+        }
       return program.code !== undefined || last?.test(program.output);
     });
   } finally {
