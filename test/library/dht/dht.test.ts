@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app } from "maceken";
 import { world } from "maceken/check";
-import { Chord, Dht, foundersOf, type HashTable } from "maceken/services";
+import { Chord, Dht, foundersOf } from "maceken/services";
 import { startSystem } from "maceken/testing";
 import { repository } from "../../lib/consumer-project.ts";
 
@@ -18,8 +18,8 @@ test("one node stores a value, and another finds it", async () => {
     .service("overlay", () => new Chord({ founders: foundersOf(names) }))
     .service("store", ({ overlay }) => new Dht(overlay, { partitions: 7 }));
   await using system = await startSystem(world({ nodes: Object.fromEntries(names.map((name) => [name, store])) }));
-  await system.client<HashTable>("a/store").put("colour", "blue");
-  assert.equal(await system.client<HashTable>("d/store").get("colour"), "blue");
+  await system.client("a/store").put("colour", "blue");
+  assert.equal(await system.client("d/store").get("colour"), "blue");
 });
 
 test("no service of the package changes a variable of its module, which a turn may not", () => {
