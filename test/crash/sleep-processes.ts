@@ -95,7 +95,8 @@ export class WithSpare implements NodeProcesses {
     const edge = ["--http", http, "--http-keep-alive-ms", "500"];
     const parent = spawnPiped(
       [process.execPath, `--max-old-space-size=${heapMiB}`, ...run, ...edge, "--spare", "--take-over", "--json"],
-      { env: { BANK_VERSION: `${version}` } },
+      // A node that knows of a test runner audits its heap after each turn, which takes most of its time and much of this heap.
+      { env: { BANK_VERSION: `${version}`, NODE_TEST_CONTEXT: undefined } },
     );
     this.#parents.add(parent);
     let isReady = false;
