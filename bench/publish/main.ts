@@ -44,7 +44,8 @@ function measure(name: RunName): boolean {
     {
       cwd: repository,
       stdio: "inherit",
-      timeout: (2 * run.minutes + 3) * 60_000,
+      // This only ends a run that hangs. On a slow machine, a run may take three times its usual time.
+      timeout: (4 * run.minutes + 3) * 60_000,
     },
   );
   console.log(`${name} took ${Math.round((performance.now() - beganMs) / 1_000)} s`);
