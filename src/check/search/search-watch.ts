@@ -1,6 +1,7 @@
 /** Runs a search in slices: reports its progress, and stops it when time is up or it is asked to, even inside a handler. */
 import { createContext, Script } from "node:vm";
 import { type DurationLike, isTemporalDuration, maxTimerMs, optionMs } from "../../base/duration.ts";
+import { attempt } from "../../base/error.ts";
 import { useRelease } from "../../heap/classes/module-instances.ts";
 import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
@@ -76,9 +77,13 @@ export class SearchWatch {
     return this.run(step, () => {});
   }
 
-  /** Runs a function after the search was stopped, with a short time limit. */
+  /**
+   * Runs a function after the search was stopped, with a short time limit. An interruption comes at any instruction,
+   * and may leave a table of the search half updated. The function may then fail, and its error is dropped.
+   */
   briefly(run: () => void): void {
-    this.#guard(run, 0);
+    if (this.#isEnded) attempt(() => this.#guard(run, 0));
+    else this.#guard(run, 0);
   }
 
   #guard(run: () => void, leftMs: number): void {
