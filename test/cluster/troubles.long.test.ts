@@ -25,8 +25,9 @@ const blocker = `setInterval(() => {
   while (require("node:fs").existsSync("blocked")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
 }, 50).unref();`;
 
-/** A busy machine can make any turn slow. */
+/** A busy machine can make any turn slow, and the dashboard shows that for ten minutes. */
 const warning = /^warn (?!\S+ ran for ).*/gm;
+const isOfSlowTurn = ({ why }: { why: string }) => why.startsWith("it ran for ");
 
 /** Parts 0 and 1 run in the process `near`, and parts 2 and 3 in `far`. */
 class Site extends Carts {
@@ -78,7 +79,12 @@ class Site extends Carts {
   /** Waits until all parts answer and nothing needs attention, and forgets the notes so far. */
   async settle(): Promise<void> {
     for (const part of [0, 2]) await this.metricsOfAll(part);
-    await until("nothing needs attention", async () => (await this.attention(0)) + (await this.attention(2)) === "");
+    let notices = "";
+    const isCalm = async () => {
+      notices = (await this.attention(0)) + (await this.attention(2));
+      return notices === "";
+    };
+    await until("nothing needs attention", isCalm, () => notices);
     await until("status is calm", async () => (await this.status()).missingParts.length === 0);
     this.near.stderr = "";
   }
@@ -93,7 +99,8 @@ class Site extends Carts {
 
   async attention(part: number): Promise<string> {
     const { attention } = await this.dashboard(part, { command: "overview" });
-    return attention.map(({ what, why, remedy }: any) => `${what}: ${why} ${remedy}`).join("\n");
+    const notices = attention.filter((notice: any) => !isOfSlowTurn(notice));
+    return notices.map(({ what, why, remedy }: any) => `${what}: ${why} ${remedy}`).join("\n");
   }
 
   /** Asserts that `near` reports parts 2 and 3 by every means, and that its own parts go on. */
