@@ -19,12 +19,12 @@ import { WorkHistory } from "./work-history.ts";
 const pollMs = 200;
 /**
  * In a node that refuses requests, nothing causes a garbage collection or a snapshot, which would show that there is room
- * again. So the guard repeats them after this time, and spends at most a hundredth of the time on collections and a
- * tenth on snapshots. During a pause, collections may take a tenth too, because they delay almost no work.
+ * again. So the guard repeats them after this time, and spends at most a tenth of the time on each.
  */
 const repeatMs = 5_000;
-const repeatFactor = 100;
-const repeatFactorInPause = 10;
+const repeatFactor = 10;
+/** Collections that fail to make room for a large allocation take at most a hundredth of the time. */
+const roomRepeatFactor = 100;
 /** Requests are refused once they have waited this long for a snapshot that cannot be written. */
 const snapshotTimeoutMs = 10_000;
 const waitNoteIntervalMs = 10 * 60_000;
@@ -133,8 +133,7 @@ export class MemoryGuard implements MemoryGauge {
     else if (beganMs >= this.#nextCollectionMs) {
       this.#pressure.measure(this.#work);
       const endedMs = scheduler.nowMs();
-      const factor = this.#pressure.level === "critical" ? repeatFactorInPause : repeatFactor;
-      this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * factor);
+      this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
     }
     this.#notifyKernel();
   }
@@ -171,7 +170,7 @@ export class MemoryGuard implements MemoryGauge {
     this.makeRoom(bytes);
     if (pressure.hasRoomFor(bytes)) return true;
     const endedMs = scheduler.nowMs();
-    this.#nextRoomCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
+    this.#nextRoomCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * roomRepeatFactor);
     return false;
   }
 
@@ -245,7 +244,7 @@ export class MemoryGuard implements MemoryGauge {
     const nowMs = this.#ports.scheduler.nowMs();
     this.#isSnapshotting = false;
     const hasSucceeded = this.#ports.kernel().memory.snapshot !== this.#lastSnapshot;
-    this.#nextSnapshotMs = nowMs + Math.max(repeatMs, hasSucceeded ? 10 * (nowMs - beganMs) : 0);
+    this.#nextSnapshotMs = nowMs + Math.max(repeatMs, hasSucceeded ? repeatFactor * (nowMs - beganMs) : 0);
     if (!hasSucceeded) this.#noSnapshotSinceMs = Math.min(this.#noSnapshotSinceMs, nowMs);
     this.#notifyKernel();
   }
@@ -255,9 +254,6 @@ export class MemoryGuard implements MemoryGauge {
     const isCritical = this.#pressure.level === "critical" || this.#start.level === "critical";
     const becameCritical = isCritical && !this.#isCritical;
     this.#isCritical = isCritical;
-    // The next collection may have been planned with the long interval of a node that still works.
-    if (becameCritical)
-      this.#nextCollectionMs = Math.min(this.#nextCollectionMs, this.#ports.scheduler.nowMs() + repeatMs);
     const isPaused = isCritical || waitsForSnapshot;
     const shortage = this.#shortage(isCritical, waitsForSnapshot);
     const mayFinish = isCritical && hasAllowance && !waitsForSnapshot;

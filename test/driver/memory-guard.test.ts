@@ -160,7 +160,18 @@ test("requests are accepted again just below the limit, once no more memory is b
   assert.equal(node.state, "runs");
 });
 
-test("a pause ends soon after memory is free, even if slow collections were rare before it", () => {
+test("a refusal ends soon after memory is free, even if collections are slow", () => {
+  const node = new Guarded({ isDurable: false });
+  node.collectionMs = 2_000;
+  node.turns(1, 1, () => node.state === "runs");
+  node.pass(10_000);
+  assert.equal(node.state, "refuses");
+  node.live = 40;
+  node.pass(20_000);
+  assert.equal(node.state, "runs");
+});
+
+test("a pause ends soon after memory is free, even if collections are slow", () => {
   const node = new Guarded({ isDurable: false });
   node.collectionMs = 1_000;
   node.turns(1, 1, () => node.state === "runs");
