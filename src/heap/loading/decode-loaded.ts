@@ -9,7 +9,7 @@ import { CodecFailure, decodeContent } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import type { Content, EncodedValues } from "../classes/encoded-values.ts";
 import type { ListedObjects } from "./loaded-objects.ts";
-import { replaceInObject, replaceReferences } from "./replace-references.ts";
+import { isBareView, replaceInObject, replaceReferences } from "./replace-references.ts";
 
 /** Values by their contents. */
 export type DecodedValues = Pick<WeakMap<object, object>, "get" | "has" | "set" | "delete">;
@@ -39,8 +39,10 @@ export function decodeLoaded(
   };
   /** Contents that may hold other contents, and must be decoded after them. */
   const composed = new Set<object>();
-  loaded.each(which, (object, { record }) => {
-    if (record?.info?.codec === undefined || values.has(object)) return;
+  const bareViews = new Set<object>();
+  loaded.each(which, (object, shape) => {
+    if (isBareView(shape)) bareViews.add(object);
+    if (shape.record?.info?.codec === undefined || values.has(object)) return;
     const { encoded } = object as Content;
     if (typeof encoded === "object" && encoded !== null) composed.add(object);
     else values.set(object, decode(object));
@@ -49,7 +51,7 @@ export function decodeLoaded(
   const news = new Set<object>();
   if (composed.size > 0 && which === "new") loaded.each(which, (object) => news.add(object));
   const replaceIn: ReplaceIn = (object, replace) => {
-    if (which === "all" || news.has(object)) replaceInObject(object, replace);
+    if ((which === "all" || news.has(object)) && !bareViews.has(object)) replaceInObject(object, replace);
   };
   decodeReachable(composed, composed, decode, replaceIn, values);
   replaceReferences(loaded, values, which);

@@ -8,7 +8,7 @@ import { IdSet } from "../objects/id-set.ts";
 import { idOf, knownIdOf, shapeIn } from "../objects/mark.ts";
 import { isFixed, type Shape, type ShapeOwner } from "../objects/shapes.ts";
 import { droppedValues } from "./class-resolver.ts";
-import { replaceInObject } from "./replace-references.ts";
+import { isBareView, replaceInObject } from "./replace-references.ts";
 
 export class ReachableObjects {
   readonly #heap: ShapeOwner;
@@ -67,7 +67,7 @@ export class ReachableObjects {
   #visitChildren(object: object): void {
     const shape = shapeIn(object)!;
     if (this.#visitQuickly(object, shape)) return;
-    replaceInObject(object, this.#visit);
+    if (!isBareView(shape)) replaceInObject(object, this.#visit);
     if (ArrayBuffer.isView(object)) this.#visit(object.buffer);
     // `renamedFields` may still move these values into other fields.
     for (const value of Object.values(droppedValues.get(object) ?? {})) this.#visit(value);

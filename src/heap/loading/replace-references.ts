@@ -7,14 +7,23 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import { propertyNames } from "../objects/key-counts.ts";
 import { ownNames } from "../objects/own-properties.ts";
+import type { Shape } from "../objects/shapes.ts";
 import type { ListedObjects } from "./loaded-objects.ts";
+
+/**
+ * Whether objects of this shape are typed arrays with only elements. `replaceInObject` would find nothing in one, after
+ * it has listed the name of each element, which takes about a second for a million.
+ */
+export function isBareView({ kind, keys, hasPrivates }: Shape): boolean {
+  return kind === "typedArray" && keys.length === 0 && !hasPrivates;
+}
 
 /** The objects must not be frozen yet. */
 export function replaceReferences(loaded: ListedObjects, others: ReplacedBy, which: "all" | "new"): void {
   const replace = replaceBy(others);
   loaded.each(which, (object, shape) => {
     if (shape.isUsual && !shape.hasPrivates) replaceInside(object, shape.keys, replace);
-    else replaceInObject(object, replace);
+    else if (!isBareView(shape)) replaceInObject(object, replace);
   });
 }
 
