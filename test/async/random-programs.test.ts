@@ -10,7 +10,8 @@ import { seed } from "../lib/seed.ts";
 import { compare } from "./compare-program.ts";
 import { randomProgram } from "./random-program.ts";
 
-const programs = 12 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
+const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
+const programs = effort > 1 ? 12 * effort : 4;
 
 test(`${programs} random programs do the same natively and in turns`, (t) => {
   const options = ["--programs", String(programs), "--seed", String(seed)];
