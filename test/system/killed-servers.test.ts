@@ -46,3 +46,9 @@ test("so does the script of the templates", async () => {
   assert.match(await endOfTemplate("process.exit(1)"), /was killed. It starts again/);
   assert.equal(await endOfTemplate("throw new Error('wrong')"), "1");
 });
+
+test("the script of the templates takes a warning of the node for no error", async () => {
+  const warn = "console.error('2027-01-01T00:00:00.000Z warn  MK_TURN_SLOW a turn ran for 151 ms');";
+  assert.match(await endOfTemplate(`${warn} process.exit(1)`), /was killed. It starts again/);
+  assert.equal(await endOfTemplate(`${warn} throw new Error('wrong')`), "1");
+});

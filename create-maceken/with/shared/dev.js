@@ -16,7 +16,8 @@ function start() {
   });
   let lastErrorAt = 0;
   server.stderr.on("data", (text) => {
-    lastErrorAt = Date.now();
+    // A warning in the node's log, such as that of a slow turn, is no error.
+    if (/^(?!\S+ (?:info|warn) )\S/m.test(text)) lastErrorAt = Date.now();
     process.stderr.write(text);
   });
   server.once("exit", async (code, signal) => {
