@@ -39,17 +39,20 @@ export function decodeLoaded(
   };
   /** Contents that may hold other contents, and must be decoded after them. */
   const composed = new Set<object>();
-  const bareViews = new Set<object>();
-  loaded.each(which, (object, shape) => {
-    if (isBareView(shape)) bareViews.add(object);
-    if (shape.record?.info?.codec === undefined || values.has(object)) return;
+  loaded.each(which, (object, { record }) => {
+    if (record?.info?.codec === undefined || values.has(object)) return;
     const { encoded } = object as Content;
     if (typeof encoded === "object" && encoded !== null) composed.add(object);
     else values.set(object, decode(object));
   });
   // Only the new objects need to be visited: all others already have their values.
   const news = new Set<object>();
-  if (composed.size > 0 && which === "new") loaded.each(which, (object) => news.add(object));
+  const bareViews = new Set<object>();
+  if (composed.size > 0)
+    loaded.each(which, (object, shape) => {
+      if (which === "new") news.add(object);
+      if (isBareView(shape)) bareViews.add(object);
+    });
   const replaceIn: ReplaceIn = (object, replace) => {
     if ((which === "all" || news.has(object)) && !bareViews.has(object)) replaceInObject(object, replace);
   };
