@@ -2,7 +2,7 @@
  * Goal: code in the documentation compiles as a reader would compile it, and runs. Method: every TypeScript block of README.md and
  * docs/ becomes a module in a project that uses the packed package; blocks of one document may import each other by the name
  * in their first line. Left out are the fragments on pages of error codes, which docstrings.long.test.ts checks, and the tutorial and the page on Next.js, whose
- * code comes from examples/, and the pages about the product template, which product.test.ts and test/template/ check.
+ * code comes from examples/, and the pages about the product template, which product.long.test.ts and test/template/ check.
  * Then each module is loaded here, and the app or the world that it exports is started in memory. Tests of single pages, such as recipes.test.ts, look at what their code does.
  */
 import assert from "node:assert/strict";

@@ -70,7 +70,7 @@ test("CI runs each file of its tier once: all short ones, the kept releases and 
   const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility|postgres)\//;
   // These do not fit into CI's 25 minutes. The tier quick opens the data of these releases too.
   const tooSlow =
-    /^test\/compatibility\/(?:sources\/sources|parts|parts-deployments|program-0\.[2-5]\.0|hand-overs|cancelled-joins|cancelled-timers|erased-names|rates|throttling)\.long\./;
+    /^test\/compatibility\/(?:sources\/sources|parts|parts-deployments|program-0\.[2-5]\.0|hand-overs|cancelled-joins|cancelled-timers|erased-names|rates|throttling|dropped-messages|given-up-calls|harmful-edits|mismatches|older-defaults|products|stopped-node)\.long\./;
   assert.deepEqual(
     all.filter((file) => required.test(file) && !tooSlow.test(file) && !run.includes(file)),
     [],
