@@ -98,6 +98,14 @@ test("an array may vary in length like a queue, but not keep growing", () => {
   assert.deepEqual([turn(() => array.push(...range(2_000))) > 0, array.length], [true, 60_000]);
 });
 
+test("an array asks for all of its next elements, because the old ones may survive a garbage collection", () => {
+  const turn = crowded(range(60_000));
+  assert.equal(
+    turn((array) => array.push(...range(2_000))),
+    1.5 * 62_000 * 8,
+  );
+});
+
 test("a snapshot needs no copy of an array whose elements turns add, change and remove", () => {
   const array = range(60_000);
   const earlier = new EarlierArray(array);

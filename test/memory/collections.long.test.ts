@@ -19,7 +19,7 @@ const cases: readonly { sort: Sort; heapMebibytes: number; batch: number; minCou
   { sort: "map", heapMebibytes: 100, batch: 10_000, minCount: 1_040_000 },
   { sort: "cache", heapMebibytes: 100, batch: 10_000, minCount: 1_030_000 },
   { sort: "set", heapMebibytes: 128, batch: 20_000, minCount: 2_080_000 },
-  { sort: "array", heapMebibytes: 100, batch: 50_000, minCount: 6_000_000 },
+  { sort: "array", heapMebibytes: 100, batch: 50_000, minCount: 2_700_000 },
   { sort: "names", heapMebibytes: 100, batch: 10_000, minCount: 680_000 },
   { sort: "numbers", heapMebibytes: 100, batch: 10_000, minCount: 900_000 },
 ];
@@ -61,11 +61,8 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
       return undefined;
     };
     assert.equal(await growTo(minCount), undefined);
-    // The last step of this array fits, and leaves the heap full.
-    if (sort !== "array") {
-      assert.match((await growTo(Infinity))!, /MK_HELD_BACK.*cannot grow/);
-      assert.equal((await ask("addQuietly", sort, batch)).status, 503);
-    }
+    assert.match((await growTo(Infinity))!, /MK_HELD_BACK.*cannot grow/);
+    assert.equal((await ask("addQuietly", sort, batch)).status, 503);
     await assertWorks();
     await node.command("inspect", data);
     await node.command("backup", data, join(root, "backup"));
@@ -76,6 +73,7 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
     await assertWorks();
     assert.equal((await ask("count")).body.trim(), `${count}`);
     if (sort !== "array") return;
+    // A loaded array may have no spare capacity, so its next element can make it grow.
     assert.match((await growTo(Infinity))!, /MK_HELD_BACK/);
     await node.close();
     node = start();

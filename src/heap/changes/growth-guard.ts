@@ -40,8 +40,8 @@ interface History {
   refusedBytes: number;
 }
 
-/** An array grows by half, and the engine can free the old elements before it counts the new ones. */
-const grownElementBytes = 4;
+/** A full array is copied into one that is half as large again. An incremental collection that is under way keeps both. */
+const grownElementBytes = 12;
 /** A collection whose size varies by less than this, such as a queue, does not grow. */
 const sizeTolerance = 1_024;
 
