@@ -1,6 +1,6 @@
 /** A process as the first one of a container: in a name space of its own, where signals that it does not handle are dropped and orphans become its children. */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 
 /** Put it before a command. It ends as the command does, and SIGKILL for it ends all processes inside. */
 export const asFirstProcess: readonly string[] = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"];
@@ -12,5 +12,13 @@ export const noProcessSpaces = (): string | false =>
 /** Each before its own children, and older children first. Only on Linux. */
 export function descendantsOf(pid: number): number[] {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
-  return children.flatMap((child) => [child, ...descendantsOf(child)]);
+  return children.flatMap((child) => {
+    try {
+      return [child, ...descendantsOf(child)];
+    } catch (error) {
+      if (existsSync(`/proc/${child}`)) throw error;
+      // The child has ended since it was listed.
+      return [];
+    }
+  });
 }
