@@ -160,7 +160,10 @@ test("a bug behind an await is repaired while lots are open, and no lot is lost"
 });
 
 test("two apps deploy and roll back a changed message in the wrong order, and no bid is lost", async ({ signal }) => {
-  const flags = ["--seconds", "3", "--kills-per-second", "0.5", "--seed", "7", "--with-deployments"];
+  const seconds = await secondsHere(signal, 3);
+  // A bid needs three nodes at once, so where they are slow to start, they are killed less often.
+  const killsPerSecond = String(1.5 / Number(seconds));
+  const flags = ["--seconds", seconds, "--kills-per-second", killsPerSecond, "--seed", "7", "--with-deployments"];
   const { code, output, lastLine } = await run(signal, ...flags);
   assert.match(lastLine, /^marketplace: PASS .* deployments=5 refused=[1-9]/, output);
   assert.equal(code, 0, output);
