@@ -178,6 +178,15 @@ const cases: [string, Make, Change][] = [
       list.push(1, fresh++ % 100);
     },
   ],
+  ["array: length--", arrayOf, (list) => list.length--],
+  [
+    "array: a lower length, and push",
+    arrayOf,
+    (list) => {
+      list.length = list.length - 2;
+      list.push(1, fresh++ % 100);
+    },
+  ],
   [
     "array: shift and push, as a queue",
     arrayOf,

@@ -29,7 +29,8 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
     const root = temporaryDirectory("collections");
     const [port] = (await freePorts(1)) as [number];
     const data = join(root, "data");
-    const start = (): NodeProcess => new NodeProcess({ program, name: "depot", data, port, heapMebibytes });
+    const start = (mebibytes = heapMebibytes): NodeProcess =>
+      new NodeProcess({ program, name: "depot", data, port, heapMebibytes: mebibytes });
     let node = start();
     t.after(async () => {
       await node.close();
@@ -78,4 +79,19 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
     await node.close();
     node = start();
     await node.ready();
+    // Up to 0.9.0, an array could get this long in the small heap. It still loads, and can be changed and shortened.
+    await node.close();
+    node = start(4 * heapMebibytes);
+    await node.ready();
+    assert.equal(await growTo(6_000_000), undefined);
+    for (let restarts = 0; restarts < 2; restarts++) {
+      await node.close();
+      node = start();
+      await node.ready();
+      assert.equal((await ask("count")).body.trim(), `${count}`);
+      await assertWorks();
+      await node.command("backup", data, join(root, `full-${restarts}`));
+      assert.equal((await ask("shorten", 1_000)).status, 200);
+      count -= 1_000;
+    }
   });

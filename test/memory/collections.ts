@@ -14,6 +14,7 @@ class Warehouse extends Service {
     add: true,
     addQuietly: true,
     change: true,
+    shorten: true,
     replace: true,
     removeAndFail: true,
     checkOrder: true,
@@ -74,6 +75,10 @@ class Warehouse extends Service {
     else if (sort === "array") this.array[id] = 1;
     else if (sort === "map" || sort === "cache") this.map.set(id, 1);
     else this.object[keyOf(sort, id)] = 1;
+  }
+  shorten(count: number) {
+    this.array.length -= count;
+    this.added -= count;
   }
   /** Adds a megabyte to the state. */
   keepText() {

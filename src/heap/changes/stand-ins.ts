@@ -1,7 +1,7 @@
 /**
  * The barrier runs before the arguments of `list.splice(at + 1, 1)` or the value of `list.length = n` are evaluated, so
- * it has to assume that every element changes. That is cheap once in a turn, but not once for each savepoint. In a turn
- * with savepoints, it therefore returns a *stand-in* for a large array or view, which receives the actual values.
+ * it would have to assume that every element changes. It therefore returns a *stand-in*, which receives the actual values:
+ * for a write to the length of a stored array, and, in a turn with savepoints, for any large array or view.
  * Compiled code uses a stand-in for one call or write, and the program never sees it.
  */
 import { NativeProxy } from "../objects/own-properties.ts";
