@@ -40,8 +40,8 @@ export function testDeadly(servers: () => PostgresPair): void {
       const letters = async (): Promise<readonly { readonly what: string }[]> => {
         const { code, stdout, stderr } = await folder.run("dead", "ls", cause, "--log", servers().url, "--json");
         if (code === exitCode.ok) return JSON.parse(stdout);
-        // The node may end while the command talks to it.
-        assert.match(stderr, /^MK_NODE_SILENT: /m);
+        // The node may end while the command talks to it, or still be starting.
+        assert.match(stderr, /"code":"MK_(NODE_SILENT|HELD_BACK)"/);
         return [];
       };
       // Two stops in a row may go by before a process writes down what it runs.
